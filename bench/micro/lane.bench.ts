@@ -25,6 +25,7 @@ function sinkSocket(kept?: Uint8Array[]): LaneSocket {
 
 const noOne = {
   hasRoomForLateAcks: true,
+  largeMessageBytes: 65_536,
   topicOf: (name: string) => name,
   isStraight: true,
   hasSystemClock: false,
@@ -50,8 +51,8 @@ function stream(body: Uint8Array): Uint8Array {
   ]
   const outbox = new Outbox(LaneNumber.ordinary, new SegmentPool(), 1)
   const name = new TextEncoder().encode('topic')
-  outbox.append(DataKind.topic, 0, 1, 0, name, 0, name.length)
-  for (let i = 0; i < FRAMES; i += 1) outbox.append(DataKind.message, 0, 1, 0, body, 0, body.length)
+  outbox.append(DataKind.topic, 0, 1, 0, name)
+  for (let i = 0; i < FRAMES; i += 1) outbox.append(DataKind.message, 0, 1, 0, body)
   outbox.flush(sinkSocket(kept), true)
   return Buffer.concat(kept)
 }
@@ -63,7 +64,7 @@ for (const size of [100, 1024]) {
     const outbox = new Outbox(LaneNumber.ordinary, pool, 1)
     const socket = sinkSocket()
     bench('encode into the outbox, flush, acknowledge', () => {
-      for (let i = 0; i < FRAMES; i += 1) outbox.append(DataKind.message, 0, 1, 0, body, 0, body.length)
+      for (let i = 0; i < FRAMES; i += 1) outbox.append(DataKind.message, 0, 1, 0, body)
       outbox.flush(socket, true)
       outbox.acknowledge(outbox.endPosition, outbox.frames, true)
     })
@@ -72,16 +73,7 @@ for (const size of [100, 1024]) {
     let seen = 0
     const receiver = {
       association: { failures: 0 },
-      onFrame(
-        _lane: unknown,
-        _kind: number,
-        _flags: number,
-        _topic: unknown,
-        _correlation: number,
-        _bytes: Uint8Array,
-        from: number,
-        to: number,
-      ) {
+      onFrame(_lane: unknown, { from, to }: { from: number; to: number }) {
         seen += to - from
       },
     }

@@ -33,41 +33,38 @@ export class InboundContext implements HandlerContext {
   /** The local time by which the caller will have timed out. */
   declare readonly deadlineMs: number
   /** False if the request may carry a one-way message. It then waits until its deadline has passed. */
-  declare readonly isSheddable: boolean
+  declare isSheddable: boolean
   declare private controller: AbortController | undefined
   /** Only `abort` writes this. */
   declare aborted: boolean
   declare readonly [HOST]: ContextHost | undefined
   /** The code of a timeout that the wire has rounded up. `UNTIMED` if `deadlineMs` is exact. */
-  declare readonly timeoutCode: number
-  declare readonly correlation: number
+  declare timeoutCode: number
+  declare correlation: number
   /** `watched`: a timer runs until the deadline. */
   declare phase: 'running' | 'watched' | 'finished'
 
+  /** A message that expects a response has a `deadlineMs`, which may be infinite. */
   constructor(
     from: Sender,
     topic: string,
     lane: DataLane,
-    abortable: boolean,
-    headers = NO_HEADERS,
-    deadlineMs = Number.POSITIVE_INFINITY,
-    isSheddable = true,
-    host?: ContextHost,
-    timeoutCode = UNTIMED,
-    correlation = 0,
+    headers: MessageHeaders | undefined,
+    host: ContextHost | undefined,
+    deadlineMs?: number,
   ) {
     this.from = from
     this.topic = topic
     this.lane = lane
-    this.abortable = abortable
-    this.headers = headers
-    this.deadlineMs = deadlineMs
-    this.isSheddable = isSheddable
+    this.abortable = deadlineMs !== undefined
+    this.headers = headers ?? NO_HEADERS
+    this.deadlineMs = deadlineMs ?? Number.POSITIVE_INFINITY
+    this.isSheddable = true
     this.controller = undefined
     this.aborted = false
     this[HOST] = host
-    this.timeoutCode = timeoutCode
-    this.correlation = correlation
+    this.timeoutCode = UNTIMED
+    this.correlation = 0
     this.phase = 'running'
   }
 
@@ -121,15 +118,9 @@ export class InterceptedContext extends InboundContext {
     private readonly original: MessageContext,
     headers: MessageHeaders,
   ) {
-    super(
-      original.from,
-      original.topic,
-      original.lane,
-      expectsResponse(original),
-      headers,
-      deadlineOf(original),
-      Number.isFinite(sheddingDeadlineOf(original)),
-    )
+    const deadlineMs = expectsResponse(original) ? deadlineOf(original) : undefined
+    super(original.from, original.topic, original.lane, headers, undefined, deadlineMs)
+    this.isSheddable = Number.isFinite(sheddingDeadlineOf(original))
     if (original.session !== undefined) this.session = original.session
   }
 

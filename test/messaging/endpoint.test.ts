@@ -175,7 +175,8 @@ describe('expired requests', () => {
 describe('incoming requests', () => {
   const take = (kind: DataKind, topic: string, id: number, timeoutCode = 0) => {
     const link = a.to(b)
-    link.onFrame(link.lane('ordinary'), kind, timeoutCode, a.endpoint.topicOf(topic), id, BODY.slice(), 0, 3)
+    const head = { kind, flags: timeoutCode, topic: a.endpoint.topicOf(topic), correlation: id }
+    link.onFrame(link.lane('ordinary'), { ...head, bytes: BODY.slice(), from: 0, to: 3 })
   }
 
   it('free their slot when the handler settles, even after a failure or cancellation', async () => {

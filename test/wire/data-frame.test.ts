@@ -84,7 +84,7 @@ describe('offsets of data frames', () => {
         fc.uint8Array({ maxLength: 40 }),
         (kind, flags, of, topic, name, body) => {
           const outbox = new Outbox(of, new SegmentPool(), 1)
-          outbox.append(kind, flags, topic, name, body, 0, body.length)
+          outbox.append(kind, flags, topic, name, body)
           const bytes = written(outbox)
           const read = header(bytes)
           expect([read.kind(), read.flags(), read.lane(), read.reserved()]).toEqual([kind, flags, of, 0])

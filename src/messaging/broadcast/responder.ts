@@ -58,19 +58,10 @@ export class Responder {
         FailureCode.remoteError,
         'it may have been handled, but the response was lost in transit',
       )
-    const { plane } = this.ports.endpoint
+    const { plane, contextHost } = this.ports.endpoint
     const untilMs = plane.nowMs() + question.timeoutMs
     const headers = decodeHeaders(Buffer.from(question.headers))
-    const context = new InboundContext(
-      from,
-      question.topic,
-      carrier.lane,
-      true,
-      headers,
-      untilMs,
-      true,
-      this.ports.endpoint.contextHost,
-    )
+    const context = new InboundContext(from, question.topic, carrier.lane, headers, contextHost, untilMs)
     const deadline = new Deadline(() => this.discardReply(entry))
     const entry: CachedRequest = { asker, number: question.number, context, deadline, reply: undefined }
     this.addToCache(entry)

@@ -66,7 +66,7 @@ function write(link: ReportLink, kind: DataKind, topic: string, numbers: readonl
   const lane = link.lane('ordinary')
   if (lane.outbox.unackedFrames < UNACKED_FRAMES_MAX) {
     const body = encodeFlowFrame(topic, numbers)
-    lane.outbox.append(kind, 0, 0, 0, body, 0, body.length)
+    lane.outbox.append(kind, 0, 0, 0, body)
     link.queued(lane)
   }
   return true

@@ -130,6 +130,6 @@ export class InboundMessages {
 
   contextOf(topic: Topic, lane: DataLane, headers?: MessageHeaders): InboundContext {
     const { from, endpoint } = this.link
-    return new InboundContext(from, topic.name, lane, false, headers, undefined, true, endpoint.contextHost)
+    return new InboundContext(from, topic.name, lane, headers, endpoint.contextHost)
   }
 }

@@ -10,7 +10,7 @@
 import { isShared } from '../../platform/shared-buffers.js'
 import { Deadline } from '../../time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
-import type { Lane, RunReceiver } from '../../transport/data/lane.js'
+import type { Frame, Lane, RunReceiver } from '../../transport/data/lane.js'
 import { EVENT_READ, EVENT_TIMED_HANDLERS, SPLIT_READ } from '../../transport/data/stage.js'
 import type { PeerCertificate } from '../../transport/peer-certificate.js'
 import { DataKind, decodeTimeout, FailureCode } from '../../wire/data-frame.js'
@@ -35,6 +35,8 @@ const { message: MESSAGE, request: REQUEST, response: RESPONSE } = DataKind
 /** For pacing, the frames that name no topic. */
 const STREAM_DATA = {}
 const STREAM_END = {}
+
+const RESPONSE_PLACE = { kind: RESPONSE, flags: 0, topic: undefined }
 
 /** Counts the frames that have had to wait. */
 let arrivals = 0
@@ -81,24 +83,15 @@ export class LaneInbox implements Work {
     return this.waiting === undefined
   }
 
-  /** Takes a message, a request or a stream frame. `flags` of a request encode its timeout. */
-  take(
-    kind: number,
-    flags: number,
-    topic: Topic | undefined,
-    correlation: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
-    headers: MessageHeaders | undefined,
-  ): void {
+  /** Takes a message, a request or a stream frame. */
+  take(frame: Frame<Topic>, headers: MessageHeaders | undefined): void {
+    const { kind, flags, correlation, bytes } = frame
     const { endpoint } = this.link
     const deadlineMs = kind === REQUEST ? endpoint.plane.nowMs() + decodeTimeout(flags) : 0
     this.link.certificate = this.lane.certificate
     const canRunNow = this.waiting === undefined && this.obstacleOf(kind) === undefined && this.hasTime
     const isNext = canRunNow && (this.sibling?.waiting === undefined || !this.yields(kind, arrivals))
-    if (isNext || this.skipsQueue(kind, flags, topic, correlation))
-      return this.dispatch(kind, flags, topic, correlation, bytes, from, to, headers, deadlineMs, false)
+    if (isNext || this.skipsQueue(frame)) return this.dispatch(frame, headers, deadlineMs, false)
     if (kind === REQUEST && this.waiting?.requests.has(correlation) === true) {
       endpoint.counters.requestsRepeated += 1
       return
@@ -109,18 +102,13 @@ export class LaneInbox implements Work {
     }
     // A reassembled message owns its memory.
     const ownsMemory = this.lane.name === 'large' && (kind === MESSAGE || kind === REQUEST)
-    const kept = ownsMemory ? bytes : endpoint.waitingSlab.copy(bytes, from, to)
-    this.push(kind, flags, topic, correlation, kept, headers, deadlineMs)
+    const kept = ownsMemory ? bytes : endpoint.waitingSlab.copy(bytes, frame.from, frame.to)
+    this.push(frame, correlation, kept, headers, deadlineMs)
   }
 
   /** Like `take`, for a request on the straight path. No frame waits. */
   takeStraight(
-    flags: number,
-    topic: Topic,
-    correlation: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
+    frame: Frame<Topic>,
     headers: MessageHeaders | undefined,
     text: string | undefined,
     idleMs: number | undefined,
@@ -132,25 +120,11 @@ export class LaneInbox implements Work {
     // Earlier handlers of a split read may have spent the turn's time.
     const nowMs = isSplit ? this.backlog.clock.nowMs() : readMs
     if (!this.backlog.hasTimeAt(nowMs, idleMs) || !this.pace.hasRoom || !inbound.responses.hasRoom)
-      return this.take(REQUEST, flags, topic, correlation, bytes, from, to, headers)
-    const deadlineMs = readMs + decodeTimeout(flags)
+      return this.take(frame, headers)
+    const topic = frame.topic!
+    const deadlineMs = readMs + decodeTimeout(frame.flags)
     this.link.certificate = this.lane.certificate
-    if (
-      !inbound.onRequest(
-        'ordinary',
-        topic,
-        correlation,
-        deadlineMs,
-        flags,
-        bytes,
-        from,
-        to,
-        headers,
-        false,
-        text,
-      )
-    )
-      return
+    if (!inbound.onRequest('ordinary', frame, headers, deadlineMs, false, text)) return
     if (words === undefined) this.pace.onStarted(topic)
     else this.pace.onStartedStraight(topic, readMs, words[EVENT_TIMED_HANDLERS]!++, isSplit)
   }
@@ -182,7 +156,7 @@ export class LaneInbox implements Work {
 
   /** Marks the place of a response that the request table keeps. */
   delayResponse(correlation: number): void {
-    this.push(RESPONSE, 0, undefined, correlation, NO_BYTES, undefined, 0)
+    this.push(RESPONSE_PLACE, correlation, NO_BYTES, undefined, 0)
   }
 
   /** Skips a waiting request. Returns false if it does not wait here. */
@@ -344,11 +318,12 @@ export class LaneInbox implements Work {
    * True for frames that skip the queue: internal ones (see `waitsInBacklog`), and requests that a leaving
    * node refuses.
    */
-  private skipsQueue(kind: number, flags: number, topic: Topic | undefined, correlation: number): boolean {
+  private skipsQueue(frame: Frame<Topic>): boolean {
+    const { kind, topic } = frame
     const { link } = this
     if (kind === DataKind.flowQuery) return false
     const hasTopic = kind === MESSAGE || kind === REQUEST || kind === DataKind.streamOpen
-    if (!hasTopic) return link.streams.topicOf(flags, correlation)?.startsWith(RESERVED_TOPICS) === true
+    if (!hasTopic) return link.streams.topicOf(frame)?.startsWith(RESERVED_TOPICS) === true
     if (topic === undefined || !waitsInBacklog(topic.name)) return true
     return (
       kind === REQUEST && link.endpoint.refusesWhileLeaving(link) && !topic.name.startsWith(RESERVED_TOPICS)
@@ -356,44 +331,25 @@ export class LaneInbox implements Work {
   }
 
   private dispatch(
-    kind: number,
-    flags: number,
-    topic: Topic | undefined,
-    correlation: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
+    frame: Frame<Topic>,
     headers: MessageHeaders | undefined,
     deadlineMs: number,
     hasWaited: boolean,
   ): void {
     const { link } = this
     const { name } = this.lane
+    const { kind, topic, bytes, from, to } = frame
     // A stream's reader always continues in a promise.
     let isAsync = true
-    if (kind === REQUEST)
-      isAsync = link.inbound.onRequest(
-        name,
-        topic,
-        correlation,
-        deadlineMs,
-        flags,
-        bytes,
-        from,
-        to,
-        headers,
-        hasWaited,
-      )
+    if (kind === REQUEST) isAsync = link.inbound.onRequest(name, frame, headers, deadlineMs, hasWaited)
     else if (kind === MESSAGE) isAsync = link.messages.onMessage(name, topic, bytes, from, to, headers)
     else if (kind === DataKind.flowQuery) return this.onQuery(bytes.subarray(from, to), hasWaited)
-    else link.streams.onFrame(kind, flags, topic, correlation, bytes, from, to, headers)
+    else link.streams.onFrame(frame, headers)
     if (isAsync) this.pace.onStarted(topic ?? (kind === DataKind.streamData ? STREAM_DATA : STREAM_END))
   }
 
   private push(
-    kind: number,
-    flags: number,
-    topic: Topic | undefined,
+    { kind, flags, topic }: Pick<Frame<Topic>, 'kind' | 'flags' | 'topic'>,
     correlation: number,
     bytes: Uint8Array,
     headers: MessageHeaders | undefined,
@@ -407,6 +363,9 @@ export class LaneInbox implements Work {
       topic,
       correlation,
       bytes,
+      from: 0,
+      to: bytes.length,
+      isWithdrawn: false,
       headers,
       deadlineMs,
       certificate: lane.certificate,
@@ -422,7 +381,7 @@ export class LaneInbox implements Work {
   /** Handles the oldest frame. Returns false if it must wait. */
   private step(waiting: WaitingFrames, frame: WaitingFrame): boolean {
     const { link } = this
-    const { kind, flags, topic, correlation, bytes, headers, deadlineMs } = frame
+    const { kind, topic, correlation, bytes, headers, deadlineMs } = frame
     if (kind === REQUEST && this.backlog.clock.nowMs() >= deadlineMs) {
       this.skip(frame)
       return true
@@ -446,8 +405,9 @@ export class LaneInbox implements Work {
     else {
       this.costs?.onDispatch(topic)
       link.certificate = frame.certificate
-      const given = isShared(bytes.buffer) ? link.endpoint.slab.copyOf(bytes) : bytes
-      this.dispatch(kind, flags, topic, correlation, given, 0, given.length, headers, deadlineMs, true)
+      frame.bytes = isShared(bytes.buffer) ? link.endpoint.slab.copyOf(bytes) : bytes
+      this.dispatch(frame, headers, deadlineMs, true)
+      frame.bytes = NO_BYTES
     }
     return true
   }

@@ -1,21 +1,16 @@
 /** The frames of one lane that wait for their handlers, in the order of their arrival. */
+import type { Frame } from '../../transport/data/lane.js'
 import type { PeerCertificate } from '../../transport/peer-certificate.js'
 import { DataKind } from '../../wire/data-frame.js'
 import type { Topic } from '../dispatch/topics.js'
 import type { MessageHeaders } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
-/** The kind of a frame that was withdrawn while it waited. */
-export const WITHDRAWN = -1
 export const NO_BYTES = new Uint8Array(0)
 
 /** A frame, or a reassembled large message. For a response, it marks only the place in the order. */
-export interface WaitingFrame {
-  kind: number
-  readonly flags: number
-  readonly topic: Topic | undefined
-  readonly correlation: number
-  bytes: Uint8Array
+export interface WaitingFrame extends Frame<Topic> {
+  isWithdrawn: boolean
   readonly headers: MessageHeaders | undefined
   readonly certificate: PeerCertificate | undefined
   /** When the caller of a request will have timed out. */
@@ -58,16 +53,16 @@ export class WaitingFrames {
     else this.count(frame, 1)
   }
 
-  /** Removes a frame from any position. Read its kind and bytes first. */
+  /** Removes a frame from any position. Read its bytes first. */
   withdraw(frame: WaitingFrame): void {
-    if (frame.kind === WITHDRAWN) return
+    if (frame.isWithdrawn) return
     if (frame.kind === DataKind.request) this.requests.delete(frame.correlation)
     else if (frame.kind === DataKind.response) this.responses.delete(frame)
     else this.count(frame, -1)
     this.resize(-frame.bytes.length)
-    frame.kind = WITHDRAWN
+    frame.isWithdrawn = true
     frame.bytes = NO_BYTES
-    while (this.first?.kind === WITHDRAWN) {
+    while (this.first?.isWithdrawn === true) {
       this.first = this.first.next
       this.resize(-MESSAGING_LIMITS.waitingFrameBytes)
     }
@@ -75,8 +70,7 @@ export class WaitingFrames {
   }
 
   *[Symbol.iterator](): Generator<WaitingFrame> {
-    for (let frame = this.first; frame !== undefined; frame = frame.next)
-      if (frame.kind !== WITHDRAWN) yield frame
+    for (let frame = this.first; frame !== undefined; frame = frame.next) if (!frame.isWithdrawn) yield frame
   }
 
   private count({ kind, isOwed }: WaitingFrame, step: number): void {

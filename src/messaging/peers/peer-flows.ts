@@ -129,7 +129,7 @@ export class PeerFlows {
     const lane = link.lane(name)
     if (lane.outbox.unackedFrames >= 2 * options.outboxMessagesMax) return
     const body = encodeFlowFrame(key, numbers)
-    lane.outbox.append(kind, 0, 0, 0, body, 0, body.length)
+    lane.outbox.append(kind, 0, 0, 0, body)
     link.queued(lane)
   }
 }

@@ -183,7 +183,7 @@ export class Sequences<M extends Sequenced<M>> {
   /** A barrier is an empty `flowQuery`. The peer acknowledges it after the earlier frames have reached their handlers. */
   private awaitBarrier(sequence: Sequence<M>, name: DataLane): void {
     const lane = this.link.lane(name)
-    lane.outbox.append(DataKind.flowQuery, 0, 0, 0, NO_BYTES, 0, 0)
+    lane.outbox.append(DataKind.flowQuery, 0, 0, 0, NO_BYTES)
     this.barriers[name].set(sequence, lane.outbox.endPosition)
     // A flush could call back in the middle of a change, so `Transfers.pump` schedules it.
     this.unflushed.add(name)

@@ -7,6 +7,7 @@
  */
 
 import type { AssociationEnd } from '../../transport/data/association.js'
+import type { Frame } from '../../transport/data/lane.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import type { DataLane } from '../../transport/transport.js'
 import {
@@ -83,13 +84,8 @@ interface Incoming {
   received: number
 }
 
-/** A fully reassembled message. */
-export interface WholeMessage {
-  readonly kind: number
-  readonly topic: Topic | undefined
-  readonly correlation: number
-  readonly timeoutCode: number
-  readonly bytes: Uint8Array
+/** A fully reassembled message, as if it had arrived in one frame. */
+export interface WholeMessage extends Frame<Topic> {
   readonly headers: MessageHeaders | undefined
 }
 
@@ -143,16 +139,16 @@ export class Transfers {
     return key !== undefined && (leads || this.sequences.has(key)) ? key : undefined
   }
 
-  /** Copies and queues a message. If it throws, nothing was queued. */
+  /** Copies and queues a message. `head` has the kind, and above it the timeout code. If it throws, nothing was queued. */
   send(
-    kind: number,
+    head: number,
     topic: string,
     correlation: number,
     bytes: Uint8Array,
-    timeoutCode: number,
     headers?: Uint8Array,
     key?: string,
   ): void {
+    const kind = head & 0xff
     const { options, blocks } = this.link.endpoint
     this.link.endpoint.checkLength(bytes.length)
     const lane = this.link.lane('large')
@@ -170,7 +166,7 @@ export class Transfers {
       kind,
       topic,
       correlation,
-      timeoutCode,
+      timeoutCode: head >> 8,
       headers,
       body,
       reportedTopic: kind === DataKind.message ? reportedTopic(topic, bytes) : topic,
@@ -346,18 +342,11 @@ export class Transfers {
   /**
    * Adds a chunk, and returns the message if it is now complete. A transfer that exceeds a limit is refused.
    */
-  onChunk(
-    flags: number,
-    topic: Topic | undefined,
-    id: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
-    headers?: MessageHeaders,
-  ): WholeMessage | undefined {
+  onChunk(frame: Frame<Topic>, headers?: MessageHeaders): WholeMessage | undefined {
+    const { flags, correlation: id, bytes, from, to } = frame
     let at = from
     if ((flags & DataFlag.first) !== 0) {
-      if (!this.beginReassembly(topic, id, bytes, from, to, headers)) return undefined
+      if (!this.beginReassembly(frame, headers)) return undefined
       at += CHUNK_HEAD_BYTES
     }
     const transfer = this.incoming.get(id)
@@ -373,14 +362,16 @@ export class Transfers {
     const whole = transfer.bytes
     this.forget(id, transfer)
     if (whole === undefined) return undefined
-    const { kind, topic: named, correlation, timeoutCode, received, total } = transfer
+    const { kind, topic, correlation, timeoutCode, received, total } = transfer
     if (received === total)
       return {
         kind,
-        topic: named,
+        flags: timeoutCode,
+        topic,
         correlation,
-        timeoutCode,
         bytes: whole,
+        from: 0,
+        to: total,
         headers: transfer.headers,
       }
     this.refuse(transfer, {
@@ -513,11 +504,7 @@ export class Transfers {
   }
 
   private beginReassembly(
-    topic: Topic | undefined,
-    id: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
+    { topic, correlation: id, bytes, from, to }: Frame<Topic>,
     headers: MessageHeaders | undefined,
   ): boolean {
     const view = new DataView(bytes.buffer, bytes.byteOffset)

@@ -1,4 +1,5 @@
 /** Queues the responses to one peer. A handler that has run never loses its response for lack of room. */
+import { ALONE } from '../../transport/data/straight-write.js'
 import { DataKind, FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
 import { failureBody, textOf } from '../failures.js'
@@ -44,7 +45,7 @@ export class Responses {
   answer(correlation: number, topic: string, bytes: Payload, isAlone: boolean): void {
     if (this.paused !== undefined) return this.answerAfterPause(correlation, topic, bytes)
     const { link } = this
-    if (link.postStraight(RESPONSE, topic, correlation, bytes, undefined, isAlone, false))
+    if (link.postStraight(isAlone ? RESPONSE | ALONE : RESPONSE, topic, correlation, bytes, undefined))
       return link.endpoint.plane.writes.onWrittenStraight(link.association.ordinary!)
     if (link.association.ended !== undefined) return
     this.isAlone = isAlone
@@ -86,7 +87,7 @@ export class Responses {
     const lane = this.link.lane('ordinary')
     this.link.writeErrorDetails(lane, code, error)
     const body = failureBody(code, why)
-    lane.outbox.append(DataKind.failure, 0, 0, correlation, body, 0, body.length)
+    lane.outbox.append(DataKind.failure, 0, 0, correlation, body)
     this.link.queued(lane)
   }
 }

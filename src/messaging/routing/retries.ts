@@ -1,6 +1,6 @@
 /** What a router does after a failed attempt: which member it sets aside, and whether and where it tries again. */
-import { isSkeinError } from '../../errors.js'
-import { LEAVING } from '../failures.js'
+import { isSkeinError, SkeinError } from '../../errors.js'
+import { about, LEAVING } from '../failures.js'
 import type { Attempt } from './attempts.js'
 import type { Chooser } from './chooser.js'
 import { ROUTING_LIMITS } from './limits.js'
@@ -9,8 +9,9 @@ import type { CallGate, RouterPorts } from './ports.js'
 import type { RetryBudget } from './retry-budget.js'
 import { retryRule } from './retry-rules.js'
 import type { Routee } from './routee.js'
-import type { ResolvedRouterOptions, RouterRequestOptions } from './router-options.js'
+import { ANY_ROLE, type ResolvedRouterOptions, type RouterRequestOptions } from './router-options.js'
 import type { TypeHealth } from './type-health.js'
+import type { WarmMembers } from './warm-members.js'
 
 /** The state of one router, which its calls share. */
 export interface Routing {
@@ -19,6 +20,8 @@ export interface Routing {
   readonly pool: Pool
   /** Undefined if calls never wait for a member. */
   readonly gate: CallGate | undefined
+  /** Set if the node connects in advance for this router. */
+  readonly warm: WarmMembers | undefined
   readonly chooser: Chooser
   readonly budget: RetryBudget
   readonly counters: Record<'requests' | 'sends' | 'retries' | 'retriesOverBudget' | 'withoutMember', number>
@@ -41,8 +44,55 @@ export function recordFailure({ options, ports, pool }: Routing, { routee, membe
   }
 }
 
+/**
+ * Calls `send` with one member, and with another if it throws and `nextForSend` allows a retry. For `nowMs`, see
+ * `Chooser.first`.
+ */
+export function withOneMember<T>(
+  routing: Routing,
+  topic: string,
+  key: string | undefined,
+  health: TypeHealth | undefined,
+  nowMs: number | undefined,
+  send: (to: Routee) => T,
+): T {
+  let failed: Attempt[] | undefined
+  let routee = routing.chooser.first(key, health, nowMs) ?? failWithoutMember(routing, topic)
+  for (;;) {
+    const { member } = routee
+    try {
+      return send(routee)
+    } catch (error) {
+      const attempt = { routee, member, error }
+      failed ??= []
+      failed.push(attempt)
+      recordFailure(routing, attempt)
+      const next = key === undefined ? nextForSend(routing, failed, health) : undefined
+      if (next === undefined) throw error
+      routee = next
+    }
+  }
+}
+
+/** Counts and throws the error of a call that finds no eligible member. */
+export function failWithoutMember({ options, ports, pool, counters }: Routing, topic: string): never {
+  counters.withoutMember += 1
+  ports.meter.suspect('out', topic)
+  if (ports.targets !== undefined) throw ports.targets.unavailable(topic)
+  const { dataCenter, role } = options
+  const where = dataCenter === undefined ? '' : ` in data centre ${dataCenter}`
+  const which = role === ANY_ROLE ? '' : ` with the role ${JSON.stringify(role)}`
+  const why = pool.routees.why(pool.state)
+  const error = new SkeinError(
+    'ERR_SKEIN_UNREACHABLE',
+    `${JSON.stringify(topic)}: no member${which}${where} is available: ${why}. Nothing was sent; try again when one is up and reachable`,
+    { retryable: true },
+  )
+  throw about(error, undefined, topic, false)
+}
+
 /** Chooses the next member for a one-way message. Failed sends queued nothing, so this cannot duplicate it. */
-export function nextForSend(
+function nextForSend(
   { options, chooser }: Routing,
   failed: readonly Attempt[],
   health: TypeHealth | undefined,

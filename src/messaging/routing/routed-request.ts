@@ -6,10 +6,19 @@ import type { Payload } from '../bytes.js'
 import { checkAnswer, type MessageType } from '../codecs/message-type.js'
 import { WRITTEN } from '../requests/outbound-requests.js'
 import type { RequestObserver } from '../requests/request-table.js'
+import { requestChannel } from '../requests/request-tracing.js'
 import type { RequestOptions } from '../types.js'
 import { type Attempt, requestFailed } from './attempts.js'
 import type { Tally } from './outliers.js'
-import { mayRetry, newerList, nextForRequest, type Routing, recordFailure, startsOver } from './retries.js'
+import {
+  failWithoutMember,
+  mayRetry,
+  newerList,
+  nextForRequest,
+  type Routing,
+  recordFailure,
+  startsOver,
+} from './retries.js'
 import type { Routee, StraightLink } from './routee.js'
 import type { RouterRequestOptions } from './router-options.js'
 import { type Outcome, outcomeOf, type TypeHealth } from './type-health.js'
@@ -29,9 +38,10 @@ export class RoutedRequest implements RequestObserver {
   declare private readonly type: MessageType | undefined
   declare private readonly payload: Payload
   declare private readonly options: RouterRequestOptions
-  declare private readonly key: string | undefined
-  declare private readonly health: TypeHealth
   declare private readonly endMs: number
+  /** `start` sets the fields from here on. */
+  declare private key: string | undefined
+  declare private health: TypeHealth
   /** The caller's async context, if no `await` preserves it. */
   declare private context: SavedContext | undefined
   /** The current attempt. */
@@ -47,27 +57,41 @@ export class RoutedRequest implements RequestObserver {
     type: MessageType | undefined,
     payload: Payload,
     options: RouterRequestOptions,
-    key: string | undefined,
-    health: TypeHealth,
     endMs: number,
-    routee: Routee,
-    nowMs: number,
-    attemptMs: number,
   ) {
     this.routing = routing
     this.topic = topic
     this.type = type
     this.payload = payload
     this.options = options
+    this.endMs = endMs
+  }
+
+  /** Chooses the first member and sends the request. Throws if no member is eligible. */
+  start(key: string | undefined, call: FrameworkCall<unknown> | undefined, nowMs: number): Promise<unknown> {
+    const { routing, topic, options } = this
+    const { pool, chooser, warm } = routing
+    const health = pool.requests.use(call?.type ?? topic, nowMs)
+    health.advance(nowMs)
+    let routee = chooser.first(key, health, nowMs) ?? failWithoutMember(routing, topic)
+    if (warm !== undefined && pool.routees.size > warm.perPool && key === undefined)
+      routee = chooser.connectedOr(routee, health, warm)
+    const { attemptTimeoutMs } = options
+    const remainingMs = Math.max(1, Math.round(this.endMs - nowMs))
+    const attemptMs = attemptTimeoutMs === undefined ? remainingMs : Math.min(attemptTimeoutMs, remainingMs)
+    const link = call === undefined ? straightLinkOf(routing, routee, this.type) : undefined
+    const isWritten = link?.requests.askStraight(topic, this.payload, options, attemptMs) === true
+    routing.budget.deposit(nowMs)
     this.key = key
     this.health = health
-    this.endMs = endMs
     this.context = undefined
     this.routee = routee
     this.member = routee.member
     this.sentMs = nowMs
     this.attemptMs = attemptMs
     this.tally = undefined
+    if (link !== undefined) return this.completeStraight(link, isWritten)
+    return this.run(call && ((bytes) => call.read(bytes)))
   }
 
   /**
@@ -81,15 +105,7 @@ export class RoutedRequest implements RequestObserver {
     const observer = isPlain ? this : undefined
     if (observer !== undefined) this.context = currentContext()
     this.begin()
-    const response = requests.complete(
-      topic,
-      bytes,
-      options,
-      attemptMs,
-      undefined,
-      type !== undefined,
-      observer,
-    )
+    const response = requests.complete(topic, bytes, options, attemptMs, type !== undefined, observer)
     if (observer !== undefined) return response
     // A schema must run in the caller's async context.
     return response.then(
@@ -206,6 +222,24 @@ export class RoutedRequest implements RequestObserver {
     health.note(routee, outcome, sentMs, nowMs)
     return nowMs
   }
+}
+
+/** The router's guard of the straight path. Returns the member's link if the request can go to it as it is. */
+function straightLinkOf(
+  { ports }: Routing,
+  { link }: Routee,
+  type: MessageType | undefined,
+): StraightLink | undefined {
+  const lane = link?.association.ordinary
+  if (
+    lane?.socket === undefined ||
+    !lane.isStraight ||
+    (type !== undefined && type.output.check === undefined)
+  )
+    return undefined
+  // Interceptors and tracers see the response as bytes.
+  if (link!.endpoint.topics.interceptors.isOn || requestChannel.hasSubscribers) return undefined
+  return ports.isSettled?.() === false ? undefined : link
 }
 
 /** Strips the options that only the router understands. */

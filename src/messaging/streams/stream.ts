@@ -327,16 +327,7 @@ export class AcceptedStream extends Stream {
 
   constructor(table: StreamHost, id: number, topic: string, deadlineMs: number, headers?: MessageHeaders) {
     super(table, id, topic, false, deadlineMs)
-    this.context = new InboundContext(
-      table.from,
-      topic,
-      'large',
-      true,
-      headers,
-      deadlineMs,
-      true,
-      table.contextHost,
-    )
+    this.context = new InboundContext(table.from, topic, 'large', headers, table.contextHost, deadlineMs)
   }
 
   start(handler: StreamHandler): void {

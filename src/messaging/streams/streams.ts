@@ -5,7 +5,7 @@
  */
 
 import { SkeinError } from '../../errors.js'
-import type { Lane } from '../../transport/data/lane.js'
+import type { Frame, Lane } from '../../transport/data/lane.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { CREDIT_BYTES, DataFlag, DataKind, FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
@@ -31,6 +31,7 @@ import { Windows } from './windows.js'
 
 const NO_BYTES = new Uint8Array(0)
 const CREDIT_BODY = new Uint8Array(2 * CREDIT_BYTES)
+const SHORT_CREDIT_BODY = CREDIT_BODY.subarray(0, CREDIT_BYTES)
 const CREDIT_VIEW = new DataView(CREDIT_BODY.buffer)
 /**
  * Stream bytes appended to the outbox per round. The rest stays in the sources, so that other traffic can
@@ -155,13 +156,7 @@ export class StreamTable implements StreamHost {
   }
 
   onFrame(
-    kind: number,
-    flags: number,
-    topic: Topic | undefined,
-    correlation: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
+    { kind, flags, topic, correlation, bytes, from, to }: Frame<Topic>,
     headers?: MessageHeaders,
   ): void {
     // Whether this node opened the stream. The flag describes the frame's sender.
@@ -192,14 +187,14 @@ export class StreamTable implements StreamHost {
   }
 
   /** The topic of the open stream that a frame belongs to. */
-  topicOf(flags: number, correlation: number): string | undefined {
+  topicOf({ flags, correlation }: Frame<Topic>): string | undefined {
     const streams = (flags & DataFlag.fromOpener) === 0 ? this.opened : this.accepted
     return streams.get(correlation)?.topic
   }
 
   /** True if the frame belongs to an open stream that tunnels a relayed lane. */
-  isOfTunnel(kind: number, flags: number, correlation: number): boolean {
-    return kind !== DataKind.streamOpen && this.topicOf(flags, correlation) === RELAY_TOPIC
+  isOfTunnel(frame: Frame<Topic>): boolean {
+    return frame.kind !== DataKind.streamOpen && this.topicOf(frame) === RELAY_TOPIC
   }
 
   /** Serves the ready streams while the large lane has room. */
@@ -328,27 +323,26 @@ export class StreamTable implements StreamHost {
     const { lane } = this
     const { outbox } = lane
     const flags = stream.isOpener ? DataFlag.fromOpener : 0
+    const body = to - from === bytes.length ? bytes : bytes.subarray(from, to)
     // Merge consecutive small chunks into one frame.
-    if (outbox.extend(DataKind.streamData, flags, stream.id, bytes, from, to, JOINED_BYTES))
-      this.link.queued(lane)
-    else this.write(stream, DataKind.streamData, bytes, from, to)
+    if (outbox.extend(DataKind.streamData, flags, stream.id, body, JOINED_BYTES)) this.link.queued(lane)
+    else this.write(stream, DataKind.streamData, body)
     this.roundBytes += to - from
     this.roundEnd = outbox.endPosition
   }
 
   writeEnd(stream: StreamName): void {
-    this.write(stream, DataKind.streamEnd, NO_BYTES, 0, 0)
+    this.write(stream, DataKind.streamEnd, NO_BYTES)
   }
 
   writeInputClosed(stream: StreamName, bytes: number): void {
     CREDIT_VIEW.setUint32(0, bytes, true)
-    this.write(stream, DataKind.streamCredit, CREDIT_BODY, 0, CREDIT_BYTES, 0, DataFlag.last)
+    this.write(stream, DataKind.streamCredit, SHORT_CREDIT_BODY, 0, DataFlag.last)
   }
 
   writeReset(stream: StreamName, code: FailureCode, text: string, error?: unknown): void {
     this.link.writeErrorDetails(this.lane, code, error)
-    const body = failureBody(code, text)
-    this.write(stream, DataKind.streamReset, body, 0, body.length)
+    this.write(stream, DataKind.streamReset, failureBody(code, text))
   }
 
   /**
@@ -358,7 +352,7 @@ export class StreamTable implements StreamHost {
   private writeCredit(stream: StreamName, kind: DataKind, bytes: number, topic = 0, extra = 0): void {
     CREDIT_VIEW.setUint32(0, bytes, true)
     CREDIT_VIEW.setInt32(CREDIT_BYTES, extra, true)
-    this.write(stream, kind, CREDIT_BODY, 0, extra === 0 ? CREDIT_BYTES : CREDIT_BODY.length, topic)
+    this.write(stream, kind, extra === 0 ? SHORT_CREDIT_BODY : CREDIT_BODY, topic)
   }
 
   private onCredit(stream: Stream, kind: DataKind, bytes: Uint8Array, from: number, to: number): void {
@@ -413,15 +407,13 @@ export class StreamTable implements StreamHost {
     stream: StreamName,
     kind: DataKind,
     body: Uint8Array,
-    from: number,
-    to: number,
     topic = 0,
     flags = stream.isOpener ? DataFlag.fromOpener : DataFlag.none,
   ): void {
     // Nothing would release this frame's memory from the budget.
     if (this.link.association.ended !== undefined) return
     const { lane } = this
-    lane.outbox.append(kind, flags, topic, stream.id, body, from, to)
+    lane.outbox.append(kind, flags, topic, stream.id, body)
     this.link.queued(lane)
   }
 

@@ -52,7 +52,7 @@ export class OutgoingTopics {
     names[number] = name
     this.numbers.set(name, number)
     const bytes = encoder.encode(name)
-    outbox.append(DataKind.topic, 0, number, 0, bytes, 0, bytes.length)
+    outbox.append(DataKind.topic, 0, number, 0, bytes)
     return number
   }
 

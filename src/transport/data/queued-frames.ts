@@ -33,6 +33,6 @@ export function takeQueued<T>(lane: Lane<T>): QueuedFrame[] {
 export function requeue<T>(lane: Lane<T>, queued: readonly QueuedFrame[]): void {
   for (const { kind, flags, topic, correlation, body } of queued) {
     const number = topic === '' ? 0 : lane.topicNumber(topic)
-    lane.outbox.append(kind, flags, number, correlation, body, 0, body.length)
+    lane.outbox.append(kind, flags, number, correlation, body)
   }
 }

@@ -5,6 +5,7 @@ import {
   DATA_HEADER_BYTES,
   DATA_LENGTH_BYTES,
   DataKind,
+  FLAGS_AT,
   KIND_AT,
   SEQUENCE_AT,
   TOPIC_AT,
@@ -23,7 +24,7 @@ export function readFrames<T>(
   from: number,
   to: number,
 ): number | LaneFault | 'error' {
-  const { socket, receiver, incoming } = lane
+  const { socket, receiver, incoming, frame } = lane
   const offset = bytes.byteOffset
   const view = lane.viewOf(bytes)
   let at = from
@@ -51,8 +52,14 @@ export function readFrames<T>(
       if (topicNumber !== 0 && topic === undefined) return 'badTopic'
       incoming.count(end - at)
       if (kind === REQUEST) incoming.requestEnd = incoming.received
-      const correlation = view.getUint32(offset + at + CORRELATION_AT, true)
-      receiver.onFrame(lane, kind, (head >>> 8) & 0xff, topic, correlation, bytes, at + BODY_AT, end)
+      frame.kind = kind
+      frame.flags = (head >>> 8) & 0xff
+      frame.topic = topic
+      frame.correlation = view.getUint32(offset + at + CORRELATION_AT, true)
+      frame.bytes = bytes
+      frame.from = at + BODY_AT
+      frame.to = end
+      receiver.onFrame(lane, frame)
       if (kind === MESSAGE && topic !== undefined && to - end >= BODY_AT && lane.socket === socket)
         if (bytes.length > 0 && continuesRun(view, offset + at, offset + end))
           end += readRun(lane, topic, view, bytes, offset + end, offset + to)
@@ -79,13 +86,13 @@ function passMutedFrame<T>(lane: Lane<T>, view: DataView, bytes: Uint8Array, at:
   )
     return
   lane.lastMutedSequence = sequence
-  const correlation = view.getUint32(start + CORRELATION_AT, true)
-  lane.receiver.onMutedFrame?.(
-    bytes[at + KIND_AT]!,
-    bytes[at + KIND_AT + 1]!,
-    correlation,
+  lane.receiver.onMutedFrame?.({
+    kind: bytes[at + KIND_AT]!,
+    flags: bytes[at + FLAGS_AT]!,
+    topic: undefined,
+    correlation: view.getUint32(start + CORRELATION_AT, true),
     bytes,
-    at + BODY_AT,
-    end,
-  )
+    from: at + BODY_AT,
+    to: end,
+  })
 }

@@ -90,7 +90,7 @@ function readCall<T>(
   text: string | undefined,
   nowMs: number | undefined,
 ): number {
-  const { incoming, receiver, staged, viewedOffset: offset } = lane
+  const { incoming, receiver, staged, frame, viewedOffset: offset } = lane
   if (!lane.hasPeerResumed || lane.isMuted || lane.isBlocked) return from
   if (to - from < BODY_AT || incoming.repeatedFrames !== 0) return from
   const view = lane.view!
@@ -119,9 +119,15 @@ function readCall<T>(
 
   lane.arrivals = (lane.arrivals + 1) & 0xfff_ffff
   lane.owner.writes.beginBatch(lane, nowMs)
+  frame.bytes = bytes
   if (hasHeaders) {
     incoming.count(at - offset - from)
-    receiver.onFrame(lane, HEADERS, 0, undefined, 0, bytes, from + BODY_AT, at - offset)
+    frame.kind = HEADERS
+    frame.flags = frame.correlation = 0
+    frame.topic = undefined
+    frame.from = from + BODY_AT
+    frame.to = at - offset
+    receiver.onFrame(lane, frame)
   }
   incoming.count(ackAt - at)
   if (head !== RESPONSE) incoming.requestEnd = incoming.received
@@ -133,9 +139,13 @@ function readCall<T>(
     words[EVENT_RESPONSES_DUE]! += head === RESPONSE ? 0 : 1
     if (nowMs !== undefined) idleMs = times[IDLE_MS]
   }
-  const topic = lane.topicsIn[topicNumber - 1]!
-  const id = view.getUint32(at + CORRELATION_AT, true)
-  receiver.onStraightCall!(lane, head, topic, id, bytes, at - offset + BODY_AT, ackAt - offset, text, idleMs)
+  frame.kind = head & 0xff
+  frame.flags = head >> 8
+  frame.topic = lane.topicsIn[topicNumber - 1]
+  frame.correlation = view.getUint32(at + CORRELATION_AT, true)
+  frame.from = at - offset + BODY_AT
+  frame.to = ackAt - offset
+  receiver.onStraightCall!(lane, frame, text, idleMs)
   return next
 }
 

@@ -46,12 +46,16 @@ const CALL_SEQUENCE = (CALL_AT + SEQUENCE_AT) >> 2
 const ACK_KIND = ACK + (KIND_AT >> 2)
 const ACK_BODY = ACK + (BODY_AT >> 2)
 
+/** The bits of a call's `head` that are sent: the kind, and above it the flags. The other bits are hints. */
+const SENT_BITS = 0xffff
+/** Hint: no other frame is likely to share the write. */
+export const ALONE = 1 << 16
+/** Hint: the socket holds the write until the caller calls its `sendGathered`. */
+export const GATHERED = 1 << 17
+
 /**
  * Writes a call with its headers and the owed ack, if the ordinary `lane` knows the topic and has nothing else to
  * write. Otherwise it returns false, and has changed nothing.
- *
- * `head` has the kind and the flags. A payload that may be above `payloadBytesMax` is not written. For
- * `isGathered`, see `StagedSocket.post`.
  */
 export function writeStraight<T>(
   lane: Lane<T>,
@@ -60,21 +64,20 @@ export function writeStraight<T>(
   correlation: number,
   payload: string | Uint8Array,
   headers: string | undefined,
-  payloadBytesMax: number,
-  isGathered: boolean,
 ): boolean {
   const { socket, staged, outbox, incoming, owner } = lane
   if (socket === undefined || !lane.streamAllowed || lane.isMuted) return false
   if (typeof payload !== 'string' && !(payload instanceof Uint8Array)) return false
   // One UTF-16 code unit takes at most three bytes.
   const bytesMax = typeof payload === 'string' ? 3 * payload.length : payload.length
-  if (bytesMax > STAGE_BODY_BYTES || bytesMax > payloadBytesMax) return false
+  if (bytesMax > STAGE_BODY_BYTES || bytesMax > owner.largeMessageBytes) return false
   if (headers !== undefined && 3 * headers.length > STAGE_HEADERS_BYTES) return false
   if (!outbox.isIdleWithRoom(bytesMax, owner.outboxBytesMax, owner.outboxFramesMax)) return false
   const number = topic === lane.lastTopic ? lane.lastTopicNumber : lane.knownTopic(topic)
   if (number === undefined) return false
+  const isResponse = (head & SENT_BITS) === RESPONSE
   const hasAck = incoming.mayAcknowledgeAll
-  const isPeerWaiting = head === RESPONSE && lane.usesLateAcks && incoming.requestEnd > incoming.acknowledged
+  const isPeerWaiting = isResponse && lane.usesLateAcks && incoming.requestEnd > incoming.acknowledged
   const isUnawaited = isPeerWaiting && outbox.mayStayUnawaited(BODY_AT + bytesMax, 1)
   // The flag of the ack would depend on the exact size, which only the write finds out.
   if (isPeerWaiting && !isUnawaited && outbox.mayStayUnawaited(0, 1)) return false
@@ -82,19 +85,18 @@ export function writeStraight<T>(
   const stage = staged === undefined ? SHARED_STAGE : staged.stage
   const { words } = stage
   const isSplit = staged !== undefined && words[EVENT_READ] === SPLIT_READ
-  const due =
-    isSplit && head === RESPONSE && words[EVENT_INDEX] === staged.index ? words[EVENT_RESPONSES_DUE]!-- : 0
+  const due = isSplit && isResponse && words[EVENT_INDEX] === staged.index ? words[EVENT_RESPONSES_DUE]!-- : 0
   // While responses are due, the ack omits the last request. The peer then notices if one of them is lost.
   const isPartial = due > 1 && hasAck && incoming.requestEnd === incoming.received
   const received = isPartial ? incoming.bytesBeforeFrame : incoming.received
   const receivedFrames = incoming.frames - (isPartial ? 1 : 0)
   const frames = headers === undefined ? 1 : 2
   const from = headers === undefined ? CALL_AT : stageHeaders(stage, headers, outbox.frames + 1)
-  stageCall(stage, from, number, head, correlation, outbox.frames + frames)
+  stageCall(stage, from, number, head & SENT_BITS, correlation, outbox.frames + frames)
   if (hasAck) stageAck(stage, isUnawaited ? LATE_ACK_HEAD : ACK_HEAD, received, receivedFrames)
   const text = typeof payload === 'string' ? payload : stageBytes(stage, payload)
   if (staged === undefined) postCopy(socket, text)
-  else staged.post(text, isGathered || (isSplit && (due !== 1 || owner.writes.inBatch)))
+  else staged.post(text, (head & GATHERED) !== 0 || (isSplit && (due !== 1 || owner.writes.inBatch)))
   if (isPartial) words[EVENT_OWES_ACK] = 1
 
   const taken = words[POST_TAKEN]!

@@ -55,30 +55,6 @@ export function eachFrame(
   }
 }
 
-/**
- * Changes the kind of never-sent frames in place, and passes their correlation ids to `each`. They cannot be removed,
- * because later frames already have sequence numbers.
- */
-export function retagFrames(
-  segments: readonly Segment[],
-  acked: number,
-  highestSent: number,
-  from: number,
-  into: number,
-  each: (correlation: number) => void,
-  only: (correlation: number) => boolean,
-): void {
-  for (const { base, view, end } of segments) {
-    for (let at = Math.max(0, acked - base); at + DATA_OVERHEAD_BYTES <= end; at = frameEnd(view, at)) {
-      if (base + at < highestSent || view.getUint8(at + KIND_AT) !== from) continue
-      const correlation = view.getUint32(at + CORRELATION_AT, true)
-      if (!only(correlation)) continue
-      view.setUint8(at + KIND_AT, into)
-      each(correlation)
-    }
-  }
-}
-
 /** Whether a segment has only responses and failures from offset `from` on, with their topics and headers. */
 export function hasOnlyResponses({ bytes, view, end }: Segment, from: number): boolean {
   for (let at = from; at < end; at = frameEnd(view, at))

@@ -75,7 +75,7 @@ function writeHeaders(
   name: 'ordinary' | 'large',
 ): void {
   const link = from.to(to)
-  link.lane(name).outbox.append(DataKind.headers, 0, 0, 0, body, 0, body.length)
+  link.lane(name).outbox.append(DataKind.headers, 0, 0, 0, body)
   link.queued(link.lane(name))
 }
 

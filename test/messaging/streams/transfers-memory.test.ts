@@ -7,6 +7,10 @@ import { CHUNK_HEAD_BYTES, DataFlag, DataKind, writeChunkHead } from '../../../s
 import { addEndpoint } from '../endpoint-world.js'
 import { pair } from './stream-support.js'
 
+function chunk(flags: number, correlation: number, bytes: Uint8Array) {
+  return { kind: DataKind.chunk, flags, topic: undefined, correlation, bytes, from: 0, to: bytes.length }
+}
+
 const HALF = MESSAGING_LIMITS.assemblyBytesMax / 2
 const MIB = 2 ** 20
 
@@ -28,11 +32,11 @@ describe('the reassembly budget', () => {
       kind: DataKind.message,
       timeoutCode: 0,
     })
-    link.transfers.onChunk(DataFlag.first, undefined, id, head, 0, head.length)
+    link.transfers.onChunk(chunk(DataFlag.first, id, head))
     return counters.transfersRefused === before
   }
   const more = (id: number, bytes: number, flags: number = DataFlag.last) =>
-    link.transfers.onChunk(flags, undefined, id, new Uint8Array(bytes), 0, bytes)
+    link.transfers.onChunk(chunk(flags, id, new Uint8Array(bytes)))
 
   it.each([
     ['came whole', 9, () => more(1, 9)],

@@ -10,7 +10,7 @@ it('an abandoned outbox behaves like a new one', () => {
   const outbox = addPlane(new LaneWorld(), 0).laneTo(addPlane(new LaneWorld(), 1)).outbox
   const socket = new LoopSocket(() => {})
   for (const epoch of [7, 8]) {
-    for (const id of [1, 2]) outbox.append(DataKind.message, 0, 0, id, new Uint8Array(0), 0, 0)
+    for (const id of [1, 2]) outbox.append(DataKind.message, 0, 0, id, new Uint8Array(0))
     outbox.flush(socket, true)
     expect(outbox.acknowledge(DATA_OVERHEAD_BYTES, 1, true)).toBe(true)
     outbox.queueAck(new Uint8Array(1))

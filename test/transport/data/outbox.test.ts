@@ -94,15 +94,15 @@ function body(size: number, seed = 0): Uint8Array {
 }
 
 function append(outbox: Outbox, correlation: number, size: number): void {
-  outbox.append(DataKind.message, 3, 5, correlation, body(size, correlation), 0, size)
+  outbox.append(DataKind.message, 3, 5, correlation, body(size, correlation))
 }
 
 describe('an outbox', () => {
   it('writes frames as the peer reads them', () => {
     const outbox = makeOutbox()
     const bytes = body(100)
-    outbox.append(DataKind.request, 6, 0xffff_fffe, 0xffff_ffff, bytes, 10, 13)
-    outbox.append(DataKind.message, 0, 7, 9, bytes, 20, 90)
+    outbox.append(DataKind.request, 6, 0xffff_fffe, 0xffff_ffff, bytes.subarray(10, 13))
+    outbox.append(DataKind.message, 0, 7, 9, bytes.subarray(20, 90))
     const at = outbox.reserve(DataKind.chunk, 1, 2, 3, 4)
     outbox.segmentBytes().set([1, 2, 3, 4], at)
     const socket = new Taker()
@@ -136,8 +136,8 @@ describe('an outbox', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
     const add = (correlation: number, size: number) =>
-      outbox.extend(DataKind.streamData, 1, correlation, body(size, 9), 0, size, 10)
-    const start = () => outbox.append(DataKind.streamData, 1, 0, 7, body(5, 1), 0, 5)
+      outbox.extend(DataKind.streamData, 1, correlation, body(size, 9), 10)
+    const start = () => outbox.append(DataKind.streamData, 1, 0, 7, body(5, 1))
     expect(add(7, 3)).toBe(false)
     start()
     expect(add(7, 3)).toBe(false)
@@ -518,12 +518,12 @@ it('frees frames and bytes together only', () => {
 it('does not use memory again that a socket may still read', () => {
   const pool = new SegmentPool()
   const one = new Outbox(Lane.ordinary, pool, 1)
-  one.append(DataKind.message, 0, 1, 0, Uint8Array.of(1, 2, 3), 0, 3)
+  one.append(DataKind.message, 0, 1, 0, Uint8Array.of(1, 2, 3))
   const before = one.segmentBytes()
   one.flush(new Taker(), true)
   expect(one.acknowledge(one.endPosition, 1, false)).toBe(true)
   const other = new Outbox(Lane.ordinary, pool, 2)
-  other.append(DataKind.message, 0, 1, 0, Uint8Array.of(4, 5, 6), 0, 3)
+  other.append(DataKind.message, 0, 1, 0, Uint8Array.of(4, 5, 6))
   expect(other.segmentBytes()).not.toBe(before)
 })
 

@@ -6,7 +6,7 @@ import {
   type DataPlaneOptions,
   type DataPlaneUser,
 } from '../../../src/transport/data/data-plane.js'
-import type { Lane, LaneFault } from '../../../src/transport/data/lane.js'
+import type { Frame, Lane, LaneFault } from '../../../src/transport/data/lane.js'
 import type { DataLane } from '../../../src/transport/transport.js'
 import { DataKind } from '../../../src/wire/data-frame.js'
 import type { FakeNode, LaneWorld } from './lane-world.js'
@@ -14,6 +14,7 @@ import type { FakeNode, LaneWorld } from './lane-world.js'
 export const PLANE_OPTIONS: DataPlaneOptions = {
   outboxBytesMax: 2 ** 24,
   outboxMessagesMax: 2 ** 16,
+  largeMessageBytes: 65_536,
   unreachableTimeoutMs: 10_000,
   laneIdleMs: 60_000,
   lanesMax: 8192,
@@ -99,7 +100,7 @@ export class PlaneNode implements DataPlaneUser<string, Client> {
     const association = this.plane.ensure(node.uid, node.address, node.hello.nodeId)
     const lane = this.plane.lane(association, name)
     const number = topic === undefined ? 0 : lane.topicNumber(topic)!
-    lane.outbox.append(kind, flags, number, correlation, body, 0, body.length)
+    lane.outbox.append(kind, flags, number, correlation, body)
     this.plane.queued(association, lane)
   }
 
@@ -112,7 +113,7 @@ export class PlaneNode implements DataPlaneUser<string, Client> {
   ): void {
     const lane = this.plane.lane(association, name)
     const number = lane.topicNumber(topic)!
-    lane.outbox.append(DataKind.message, 0, number, correlation, body, 0, body.length)
+    lane.outbox.append(DataKind.message, 0, number, correlation, body)
     this.plane.queued(association, lane)
   }
 
@@ -127,7 +128,7 @@ export class PlaneNode implements DataPlaneUser<string, Client> {
   clientOf(association: Peer): Client {
     return {
       association,
-      onFrame: (...frame) => this.onFrame(association, ...frame),
+      onFrame: (lane, frame) => this.onFrame(association, lane, frame),
       onRoom: (lane) => {
         this.rooms += 1
         this.onRoomOf(association, lane)
@@ -148,13 +149,7 @@ export class PlaneNode implements DataPlaneUser<string, Client> {
   private onFrame(
     association: Peer,
     lane: Lane<string>,
-    kind: number,
-    flags: number,
-    topic: string | undefined,
-    correlation: number,
-    bytes: Uint8Array,
-    from: number,
-    to: number,
+    { kind, flags, topic, correlation, bytes, from, to }: Frame<string>,
   ): void {
     const body = bytes.slice(from, to)
     const frame = { from: association.uid, lane: lane.name, kind, flags, topic, correlation, body }

@@ -4,21 +4,15 @@
  */
 import { isThenable } from '../../../messaging/bytes.js'
 import { isApplicationTopic, TopicTable } from '../../../messaging/dispatch/topics.js'
-import { LaneInbox } from '../../../messaging/inbox/lane-inbox.js'
-import { deadlineOf } from '../../../messaging/message-context.js'
-import { InboundRequests } from '../../../messaging/requests/inbound-requests.js'
-import type { Handler, MessageContext, ValueHandler } from '../../../messaging/types.js'
-import { decodeTimeout } from '../../../wire/data-frame.js'
+import { deadlineOf, InboundContext } from '../../../messaging/message-context.js'
+import type { Handler, MessageContext } from '../../../messaging/types.js'
+import { decodeTimeout, UNTIMED } from '../../../wire/data-frame.js'
 import { messageTypeOf } from '../message-meter.js'
 import { type CpuAccounts, HandlerCall } from './cpu-accounts.js'
 import type { FindingsLog } from './findings-log.js'
 
-/** The whole timeout of each request. Its remaining time would include the wait behind other nodes. */
-const timeoutsMs = new WeakMap<MessageContext, number>()
-
 /** Must be called before the first node starts, and only once in a process. */
 export function trackHandlerCpu(accounts: CpuAccounts, findings: FindingsLog): void {
-  trackTimeouts()
   const wrapped = TopicTable.prototype['wrapped']
   TopicTable.prototype['wrapped'] = function (topic, handler) {
     const inner = wrapped.call(this, topic, handler)
@@ -32,31 +26,19 @@ export function trackHandlerCpu(accounts: CpuAccounts, findings: FindingsLog): v
   }
 }
 
-function trackTimeouts(): void {
-  const dispatch = LaneInbox.prototype['dispatch']
-  const { takeStraight } = LaneInbox.prototype
-  const begin = InboundRequests.prototype['begin']
-  let timeoutCode = 0
-  LaneInbox.prototype['dispatch'] = function (kind, flags, ...others) {
-    timeoutCode = flags
-    dispatch.call(this, kind, flags, ...others)
-  }
-  LaneInbox.prototype.takeStraight = function (flags, ...others) {
-    timeoutCode = flags
-    takeStraight.call(this, flags, ...others)
-  }
-  InboundRequests.prototype['begin'] = function (handler, input, correlation, context, values) {
-    timeoutsMs.set(context, decodeTimeout(timeoutCode))
-    return begin.call(this, handler as ValueHandler['handle'], input, correlation, context, values)
-  }
+/** The whole timeout of a request. Its remaining time would include the wait behind other nodes. */
+function timeoutOf(context: MessageContext): number {
+  if (context instanceof InboundContext && context.timeoutCode !== UNTIMED)
+    return decodeTimeout(context.timeoutCode)
+  // A delegated `requestAll` has only a deadline.
+  return Math.ceil(deadlineOf(context) - performance.now())
 }
 
 function measured(handler: Handler, accounts: CpuAccounts, findings: FindingsLog): Handler {
   return (bytes, context) => {
     const { current: account, call: outer } = accounts
     const call = new HandlerCall(messageTypeOf(context.topic, bytes))
-    // A delegated `requestAll` has only a deadline.
-    const timeoutMs = timeoutsMs.get(context) ?? Math.ceil(deadlineOf(context) - performance.now())
+    const timeoutMs = timeoutOf(context)
     // In real time, the backlog lets the event loop turn between slow handlers.
     accounts.startTask(account, call)
     const { behindMs } = accounts
