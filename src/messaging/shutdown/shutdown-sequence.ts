@@ -48,8 +48,8 @@ interface Outcome<Reason> {
 
 export type ShutdownPhase = keyof typeof PHASES
 
-/** `signal` aborts when the sequence is over. `timeoutMs` is the time for the whole sequence. */
-export type ShutdownTask = (signal: AbortSignal, timeoutMs: number) => unknown
+/** `signal` aborts when the sequence is over. `timeoutMs` is the time for the whole sequence, `leftMs` for the phase. */
+export type ShutdownTask = (signal: AbortSignal, timeoutMs: number, leftMs: number) => unknown
 
 /** What services see of the sequence. */
 export type ShutdownHooks = Pick<ShutdownSequence, 'add' | 'reportRisks' | 'work'>
@@ -126,8 +126,12 @@ export class ShutdownSequence {
       const tasks = [...(this.#tasks.get(phase) ?? [])]
       if (signal.aborted || tasks.length === 0) continue
       this.#phase = phase
-      const done = Promise.all(tasks.map((task) => this.#attempt(phase, () => task(signal, timeoutMs))))
-      if ((await this.#endsBy(done, startMs + timeoutMs * share, signal)) || signal.aborted) continue
+      const endMs = startMs + timeoutMs * share
+      const leftMs = Math.max(0, endMs - this.clock.nowMs())
+      const done = Promise.all(
+        tasks.map((task) => this.#attempt(phase, () => task(signal, timeoutMs, leftMs))),
+      )
+      if ((await this.#endsBy(done, endMs, signal)) || signal.aborted) continue
       late.push(done)
       const text = `the shutdown phase ${phase} is not done in time, and the next one begins. To give it longer, raise timeoutMs of shutdown()`
       this.logger.warn({ phase, timeoutMs }, text)

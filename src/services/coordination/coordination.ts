@@ -24,8 +24,8 @@ export interface CoordinatedUnits {
   leaseLost(): boolean
   /** The incarnation has ended. Resolves when the aborted units have stopped, or after a bounded wait. */
   stop(): Promise<void>
-  /** Hands over all units. */
-  handOver(): Promise<unknown>
+  /** Hands over all units, if possible within `leftMs`. */
+  handOver(leftMs: number): Promise<unknown>
   /** Gives up the units whose handover has missed its deadline. */
   abandon(): void
 }
@@ -79,7 +79,7 @@ export class Coordination {
     cluster.on('closed', () => {
       this.#isOutOfCluster = true
     })
-    shutdown.add('handOverUnits', () => this.#units?.handOver())
+    shutdown.add('handOverUnits', (_signal, _timeoutMs, leftMs) => this.#units?.handOver(leftMs))
     shutdown.add('releaseLocks', () => this.#locks?.leave())
     shutdown.add('releaseLease', () => this.#releaseLease())
   }

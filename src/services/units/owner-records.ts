@@ -1,10 +1,12 @@
 /** Publishes which units this node owns in the directory, and tracks their fencing tokens. */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { memberByUid } from '../../core/model/member-index.js'
 import { isSkeinError } from '../../errors.js'
 import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import { firstFence, lastFence, restartFence } from './allocation/fencing-token.js'
+import { type Offer, unitsOf } from './allocation/offer.js'
 import { fenceIn, ownerOf, UNIT_PREFIX, type UnitOwner } from './delivery/locate.js'
 import { addressOf } from './unit-names.js'
 
@@ -18,6 +20,7 @@ export class OwnerRecords {
   readonly #byAddress = new Map<string, string>()
   /** The units whose record a full directory has refused. */
   readonly #unpublished = new Set<string>()
+  readonly #otherOwners = new WeakMap<Offer, { readonly members: unknown; readonly exist: boolean }>()
   #retry: { cancel(): void } | undefined
 
   constructor(
@@ -59,6 +62,19 @@ export class OwnerRecords {
 
   stopped(unit: string): void {
     this.#records.delete(unit)
+  }
+
+  /** Whether an available member runs a unit of the group. Speed: it looks again only when the members change. */
+  hasOtherOwner(offer: Offer): boolean {
+    const { members, self } = this.runtime.cluster.state
+    const isAvailable = (unit: string) => {
+      const uid = ownerOf(this.directory.get(UNIT_PREFIX + unit))?.uid ?? self.uid
+      const member = uid === self.uid ? undefined : memberByUid(members, uid)
+      return member?.status === 'up' && member.reachability === 'reachable'
+    }
+    if (this.#otherOwners.get(offer)?.members !== members)
+      this.#otherOwners.set(offer, { members, exist: unitsOf(offer).some(isAvailable) })
+    return this.#otherOwners.get(offer)!.exist
   }
 
   isSupersededBy(unit: string, record: DirectoryRecord): boolean {
