@@ -11,7 +11,7 @@ const UNITS = ['one', 'two', 'three']
 /** All members vote, and a quorum needs each of them. */
 function voters(nodeIds: string): Authority {
   const isMetBy = (uids: ReadonlySet<string>) => uids.size === nodeIds.length
-  const quorum = { stamp: { term: 1, version: 1 }, isMetBy }
+  const quorum = { stamp: { history: 'first', term: 1, version: 1 }, isMetBy }
   const authority = new ScriptedLeases(new ScriptedNode(nodeIds, 'a'))
   vi.spyOn(authority, 'indexQuorum').mockReturnValue(quorum)
   vi.spyOn(authority, 'isOutdated').mockReturnValue(false)
