@@ -21,6 +21,8 @@ export class Machine {
   process!: Process
   node!: Cluster
   starts = 0
+  /** It was added later, and has not served yet. */
+  isNew = false
   /** A fault or a deployment controls the process at present. */
   isBusy = false
   /** The receiver of its session. */
@@ -95,6 +97,7 @@ export class Fleet {
   add(release: Release): Promise<void> {
     const machine = this.#newMachine(release)
     machine.neighbour = this.machines[0]!
+    machine.isNew = true
     return this.control(machine, () => this.machines.push(machine))
   }
 
@@ -156,10 +159,10 @@ export class Fleet {
     world.processes.push(process)
     return {
       appVersion: world.has('appVersions') ? String(appVersion) : undefined,
-      // A test cluster would make a gateway the seed if no other node runs.
-      ...(machine.isGateway && {
-        dataDir: false,
-        seeds: this.machines.map(({ index }) => `10.0.0.${index + 1}:7355`),
+      ...(machine.isGateway && { dataDir: false }),
+      // If no other node runs, a test cluster would make the newcomer a seed, and so the founder of another cluster.
+      ...((machine.isGateway || machine.isNew) && {
+        seeds: this.machines.flatMap((other) => (other.isNew ? [] : `10.0.0.${other.index + 1}:7355`)),
       }),
       snapshots: world.has('externalStore')
         ? this.#store.connect(process, () => machine.disk.isBroken)
@@ -215,6 +218,7 @@ export class Fleet {
   }
 
   #serve(machine: Machine): void {
+    machine.isNew = false
     machine.process.isServing = true
     machine.process.readyMs = this.world.test.nowMs
     if (this.world.has('sessions') && !machine.isGateway) void openSession(this.world, machine)
