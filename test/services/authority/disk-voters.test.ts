@@ -67,6 +67,24 @@ test('gateways that lose the only disk form a cluster, whose exclusive work wait
   expect(run.histories).toEqual(['firstStart'])
 })
 
+test.each(['dgg', 'dddgg'])('V4: the disks of %s keep their votes when they all leave', async (layout) => {
+  await using run = await deployLayout(layout)
+  const disks = run.test.nodes.filter((_, index) => layout[index] === 'd')
+  const gateways = run.test.nodes.slice(disks.length)
+  await run.test.advanceUntil(() => factsOf(gateways[0]!)?.voters === disks.length)
+  await run.test.advance(3000)
+  const sinceMs = run.test.nowMs
+  await run.test.advanceUntil(Promise.all(disks.map((disk) => disk.shutdown())))
+  expect(run.test.nowMs - sinceMs).toBeLessThan(4000)
+  await run.test.advance(20_000)
+  expect(factsOf(gateways[0]!)?.wait).toMatchObject({ reason: 'voters' })
+  for (const gateway of gateways) run.test.crash(gateway)
+  // Any quorum can restart the cluster.
+  await Promise.all(disks.slice(0, 2).map((disk) => run.test.restart(disk)))
+  await run.test.advanceUntil(() => run.owners().length === 1)
+  expect(run.histories).toEqual(['firstStart'])
+})
+
 test('a role decides instead of the disks', async () => {
   const each = (index: number) => (index === 0 ? DISKS : { ...NO_DISK, roles: ['judge'] })
   await using run = await deploy(4, { downing: keepMajority({ stableAfterMs, role: 'judge' }), each })

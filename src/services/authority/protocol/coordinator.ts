@@ -14,6 +14,7 @@ import type { Accept } from './messages.js'
 import { NextRecord } from './next-record.js'
 import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'
 import { isQuorum } from './quorum.js'
+import { haveLastDisksFinished } from './reconfiguration.js'
 import {
   type AuthorityRecord,
   holdersOf,
@@ -51,6 +52,8 @@ export class Coordinator {
   /** Copies that are not handed to `#next` yet, and the round that a quorum must answer first. */
   #proposedCopies: { readonly copies: TableCopies; asked?: RoundStart } | undefined
   #isShutDown = false
+  /** V4: the voters may exit, although other members stay. */
+  #areVotersDismissed = false
   #roundAtMs: number
   /** When the term ends, unless it is confirmed again. Liveness: a shorter lease time never moves it earlier. */
   #confirmedUntilMs: number
@@ -230,6 +233,7 @@ export class Coordinator {
     const next =
       committed === record ? this.#next.after(context, term) : this.#next.instead(context, term, committed)
     if (next === undefined) return false
+    this.#dismissVoters(context, next === committed && next.previous === undefined)
     if (next !== record) this.#write(context, next)
     else if (committed !== record || record.previous !== undefined) return true
     else if (context.self.status !== 'up') this.#shutDown(context)
@@ -260,6 +264,12 @@ export class Coordinator {
     for (const peer of context.peers.all) peer.isDue = true
   }
 
+  #dismissVoters(context: Context, isRecordFinal: boolean): void {
+    const wereDismissed = this.#areVotersDismissed
+    this.#areVotersDismissed = isRecordFinal && haveLastDisksFinished(this.#record, context)
+    if (this.#areVotersDismissed && !wereDismissed) context.peers.round += 1
+  }
+
   #write({ peers }: Context, next: AuthorityRecord): void {
     this.#bases = [this.#record, ...this.#bases].slice(0, BASES_MAX)
     this.#record = { ...next, version: this.#record.version + 1 }
@@ -287,7 +297,7 @@ export class Coordinator {
       stamp: stampOf(record),
       isCommitted: this.committed === record,
       losers: this.#losers,
-      isShutDown: this.#isShutDown,
+      isShutDown: this.#isShutDown || this.#areVotersDismissed,
       stuck: this.#next.change.stuck,
     }
     const byBase = new Map<AuthorityRecord | undefined, Accept>()

@@ -9,6 +9,7 @@ import { memberByUid } from '../../../core/model/member-index.js'
 import { memoized } from '../../../core/model/memoized.js'
 import type { Member } from '../../../core/model/model.js'
 import type { Context } from './context.js'
+import { hasMemory } from './histories.js'
 import { type AnsweredPeer, isInReach, type Peer } from './peers.js'
 import { isQuorum, type QuorumRule } from './quorum.js'
 import { type AuthorityRecord, allVoters, isIsolating, type Voter } from './record.js'
@@ -60,8 +61,9 @@ export function nextHolders(holders: readonly Voter[], facts: HolderFacts): read
 export function countedVoters(
   voters: readonly Voter[],
   holders: readonly Voter[],
-  { peers, settings, isQuorumAtRisk }: Context,
+  context: Context,
 ): readonly Voter[] {
+  const { peers, settings, isQuorumAtRisk } = context
   const voting = setOf(voters)
   const mayJoin = (holder: Voter): boolean => {
     const peer = voting.has(holder) ? undefined : peers.get(holder.uid)
@@ -79,6 +81,9 @@ export function countedVoters(
   const mayStay = (voter: Voter) =>
     !(dropsLeavers && isLeaver(peers.get(voter.uid)?.member)) &&
     (keepsVote(peers.get(voter.uid)) || isRestarting(voter))
+  const diskStays = (one: Voter) =>
+    one.isDurable && (voting.has(one) ? mayStay(one) && !isLeaver(peers.get(one.uid)?.member) : mayJoin(one))
+  if (!voters.some(diskStays) && !holders.some(diskStays) && onlyDisksRemember(voters, context)) return voters
   const needsDisk =
     settings.formation.countsOnlyDisks() &&
     (voters.some((one) => one.isDurable && mayStay(one)) ||
@@ -88,6 +93,32 @@ export function countedVoters(
   const replaced = new Set(joining.flatMap(indexOfSuccessors(joining.length === 0 ? [] : voters)))
   const staying = voters.filter((voter) => qualifies(voter) && !replaced.has(voter) && mayStay(voter))
   return merged(voters, staying, joining)
+}
+
+/**
+ * Safety (V4): the other members would forget the history when they restart, and a returning disk would start a
+ * second one. They may take the votes only where D4 accepts that risk, with the durable voters as the seeds that they are.
+ */
+function onlyDisksRemember(voters: readonly Voter[], context: Context): boolean {
+  const { formation } = context.settings
+  const disks = voters.filter(({ isDurable }) => isDurable)
+  if (disks.length === 0 || !formation.countsOnlyDisks()) return false
+  const others = context.peers.answeredSince(0).filter(({ status }) => !status.isDurable)
+  const hasSeed = (some: readonly Pick<Voter, 'address'>[]) =>
+    some.some(({ address }) => formation.isSeed(address))
+  return (hasSeed(disks) && !hasSeed(others.map(({ member }) => member))) || !hasMemory(context, others)
+}
+
+/** V4: all members with disks have finished their work and are leaving. They exit with their votes. */
+export function haveLastDisksFinished({ voters }: AuthorityRecord, context: Context): boolean {
+  const { peers } = context
+  const hasFinished = (peer: Peer | undefined) =>
+    peer === undefined || !isInReach(peer) || peer.status?.isReleased
+  return (
+    voters.every(({ uid }) => hasFinished(peers.get(uid))) &&
+    peers.all.every((peer) => peer.status?.isDurable === false || hasFinished(peer)) &&
+    onlyDisksRemember(voters, context)
+  )
 }
 
 /** V1: the voters of a first record. */

@@ -5,7 +5,7 @@
  * A member with a blocked event loop counts as failing, but does not advance `lastFailureAtMs`: it is alive
  * and keeps its units, so it must not postpone the failover of another member.
  */
-import { countedOf } from '../../plan/plan.js'
+import { countedOf, hasDisk } from '../../plan/plan.js'
 import type { SimProcesses } from '../../services/processes.js'
 import type { SimNode } from '../../sim-node.js'
 
@@ -59,7 +59,10 @@ export class MemberFailures {
     const staying = present.filter(({ state }) => state.self.status === 'up')
     const voters = countedOf(plan.settings, counted)
     const votes = voters.filter(({ uid }) => present.some((node) => node.uid === uid))
-    this.hasMajority = areConnected && 2 * votes.length > voters.length
+    // V4: the last disks take their votes with them.
+    const haveDisksLeft =
+      plan.settings.dataDir !== 'none' && !voters.some((one) => hasDisk(plan.settings, one))
+    this.hasMajority = areConnected && !haveDisksLeft && 2 * votes.length > voters.length
     this.healthy = new Map(staying.map((node) => [node, this.healthy.get(node) ?? sim.nowMs]))
   }
 
