@@ -4,10 +4,11 @@
  */
 
 import type { NodeSources } from '../cluster/lifecycle/sources.js'
-import type { Address } from '../core/model/address.js'
+import { type Address, sameAddress } from '../core/model/address.js'
+import { CORE_LIMITS } from '../core/model/limits.js'
 import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
 import type { Cluster, SkeinNode } from '../node/skein-node.js'
-import { callable, text } from '../options/checks.js'
+import { addressList, callable, text } from '../options/checks.js'
 import type { Logger } from '../options/types.js'
 import { FaultFeed } from '../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
@@ -47,7 +48,7 @@ export function diskOf(node: Cluster): DiskInMemory | undefined {
 export class TestProcess {
   readonly machine: TestMachine
   readonly options: TestNodeOptions
-  /** The test cluster has listed it among its own seeds. */
+  /** It is among its own seeds. */
   readonly isSeed: boolean
   readonly joined: Promise<Cluster>
   /** Resolves when the user's `setup`, which may do real I/O, has finished, or when the join has failed. */
@@ -64,7 +65,8 @@ export class TestProcess {
   constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, contacts: Contacts) {
     this.machine = machine
     this.options = options
-    this.isSeed = [contacts.seeds].flat().includes(machine.address)
+    const seeds = addressList(1, CORE_LIMITS.seedsMax)(options.seeds ?? contacts.seeds, 'seeds')
+    this.isSeed = seeds.some((seed) => sameAddress(seed, machine.address))
     this.#network = world.network
     this.#clock = new ProcessClock(world.time)
     this.joined = this.#join(world, contacts)

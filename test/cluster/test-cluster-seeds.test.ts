@@ -12,3 +12,12 @@ test('nodes return although the only seed of a starting node has crashed', async
   await run.advanceUntil(() => nodes.every(({ members }) => members.length === 3))
   expect(nodes.map(({ self }) => self.status)).toEqual(['up', 'up', 'up'])
 })
+
+test('a seed returns while a node with its own seeds waits for it', async () => {
+  await using run = await testCluster({ nodes: 1 })
+  const [seed] = run.nodes
+  run.crash(seed)
+  const waiting = run.add({ seeds: [seed.self.address] })
+  const nodes = await run.advanceUntil(Promise.all([waiting, run.restart(seed)]))
+  expect(nodes.map(({ members }) => members.length)).toEqual([2, 2])
+})
