@@ -59,6 +59,10 @@ test.skipIf(SKEIN_APP_SEEDS)('the export of a singleton survives a holder that l
   check(10_026, 'defaults'),
 )
 
+test.skipIf(SKEIN_APP_SEEDS)('the export of a singleton keeps up with a rollout', () =>
+  check(10_093, 'defaults'),
+)
+
 test.skipIf(SKEIN_APP_SEEDS)('those seeds reach stand-ins', () => {
   expect([...seedsWithStandIns]).not.toEqual([])
 })

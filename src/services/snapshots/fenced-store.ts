@@ -103,7 +103,11 @@ export class FencedStore implements SnapshotStore {
     return cluster === undefined ? {} : { cluster }
   }
 
-  async history(unit: string, reader?: SnapshotOwner): Promise<readonly Snapshot[]> {
+  async history(
+    unit: string,
+    reader?: SnapshotOwner,
+    countMax = Number.POSITIVE_INFINITY,
+  ): Promise<readonly Snapshot[]> {
     const { claim, snapshots } = await this.#backend.look(checkUnit(unit, 'unit'))
     const claimant = reader && claimantOf(reader)
     if (claimant) this.#backend.checkCluster?.(unit, claim, claimant.cluster)
@@ -111,6 +115,7 @@ export class FencedStore implements SnapshotStore {
     for (const meta of snapshots) {
       const bytes = await this.#backend.read(unit, meta)
       if (bytes !== undefined) found.push(snapshotOf(unit, meta, bytes))
+      if (found.length >= countMax) break
     }
     return found
   }

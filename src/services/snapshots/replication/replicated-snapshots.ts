@@ -10,7 +10,7 @@ import { FencedStore, type OnMissing } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LoggedDisk, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
-import type { SnapshotStore } from '../snapshot-store.js'
+import type { Snapshot, SnapshotStore } from '../snapshot-store.js'
 import { AvoidedDisks } from './avoided-disks.js'
 import { snapshotHealth } from './health.js'
 import { HolderChanges } from './holder-changes.js'
@@ -25,6 +25,8 @@ import { Witnesses } from './witnesses.js'
 
 /** A snapshot store on the members' disks. */
 export interface ReplicatedStore extends SnapshotStore {
+  /** Like `history`, without the older snapshots: any member may have those, so they are slow to find. */
+  newest(unit: string): Promise<readonly Snapshot[]>
   /** Replicates all local snapshots to other members. Call it after the last write, before leaving. */
   handOver(signal?: AbortSignal): Promise<void>
   /**
@@ -99,6 +101,7 @@ export function replicatedSnapshots(
   return {
     claim: (unit, owner, fence) => store.claim(unit, owner, fence),
     history: (unit) => store.history(unit),
+    newest: (unit) => store.history(unit, undefined, 1),
     holders: (unit) => holders.of(unit)?.at,
     hasSnapshotAt: (unit, member, after) => replicated.hasSnapshotAt(unit, member, after),
     handOver: (signal) => repair.handOver(signal),

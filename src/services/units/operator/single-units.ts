@@ -9,6 +9,7 @@ import { sleep } from '../../../time/delays.js'
 import * as json from '../../../wire/json.js'
 import type { WorkPermit } from '../../coordination/permit.js'
 import type { Directory } from '../../directory/directory.js'
+import type { ReplicatedStore } from '../../snapshots/replication/replicated-snapshots.js'
 import type { SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
 import { locate, UNIT_PREFIX } from '../delivery/locate.js'
@@ -88,10 +89,10 @@ export async function storedRowsOf(snapshots: SnapshotStore, unit: string): Prom
 }
 
 export async function newestSnapshotOf(
-  snapshots: SnapshotStore,
+  snapshots: SnapshotStore & Partial<Pick<ReplicatedStore, 'newest'>>,
   unit: string,
 ): Promise<Uint8Array | undefined> {
-  const [newest] = await snapshots.history(unit)
+  const [newest] = await (snapshots.newest?.(unit) ?? snapshots.history(unit))
   const holders = newest === undefined ? snapshots.holders?.(unit) : undefined
   if (!holders?.length) return newest?.bytes
   throw new SkeinError(
