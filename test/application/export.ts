@@ -1,13 +1,16 @@
 /** Exports the ledgers, and records the revisions that the export shows. */
+import type { LiveDirectory } from '../../src/services/directory/live-directory.js'
 import { INITIAL } from './history.js'
 import { GROUP, type Ledger, ledgerNames, SINGLETON } from './ledgers.js'
 import type { Process } from './process.js'
-import type { World } from './world.js'
+import { PROMPT_MS, type World } from './world.js'
 
 export function exportLedgers(world: World, from: Process) {
   return world.history.call('export', from, GROUP, async ({ startMs }) => {
     const revisions = new Map<string, number>()
-    const { operator } = from.node!
+    const { operator, directory } = from.node!
+    // A process of this test serves as soon as it is up. `joinCluster` also waits for the names of the units.
+    await world.until(() => (directory as LiveDirectory).isWhole, PROMPT_MS)
     async function* stored() {
       for (const name of ledgerNames(world).includes(SINGLETON) ? [GROUP, SINGLETON] : [GROUP])
         yield* operator.entities(name).export()
