@@ -59,10 +59,12 @@ function admit(ports: ReceiverPorts, bytes: Uint8Array, context: MessageContext)
 function needsLongerDrain(
   { runtime }: ReceiverPorts,
   supervisor: UnitSupervisor,
-  { from }: MessageContext,
+  context: MessageContext,
 ): boolean {
-  if (!supervisor.isDraining || stopsToo(from.uid, runtime.cluster.state)) return false
-  if (!supervisor.drain.admitsAll()) throw new RequestDeclined()
+  const { drain } = supervisor
+  if (!drain.isOn || (!drain.hasInterrupted && stopsToo(context.from.uid, runtime.cluster.state)))
+    return false
+  if (!supervisor.turns?.awaits(context.headers) && !drain.admitsAll()) throw new RequestDeclined()
   return true
 }
 
@@ -123,7 +125,7 @@ export function receiveAlarm(permit: WorkPermit, shard: UnitSupervisor | undefin
   if (shard === undefined) throw new RequestDeclined()
   // An alarm needs the permit before it runs, because it has no response. No handoff waits for its start.
   const refuseLate = () => {
-    if (shard.isDraining || !permit.isValid) throw new RequestDeclined()
+    if (shard.drain.isOn || !permit.isValid) throw new RequestDeclined()
   }
   refuseLate.isAlarm = true
   return shard.handle(Buffer.from(encodeName(id)), refuseLate)

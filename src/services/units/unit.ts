@@ -6,6 +6,7 @@ import type { MessageHeaders } from '../../messaging/headers.js'
 import type { MessageContext } from '../../messaging/types.js'
 import type { SaveKind, UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
+import type { DrainingShard } from './sharding/handoff-drain.js'
 import type { TurnResult } from './state/held-response.js'
 import type { StateType } from './state/state-type.js'
 import type { Turn } from './turns/turn.js'
@@ -85,6 +86,8 @@ export interface RunningUnit {
   readonly work?: Promise<void> | undefined
   /** Rejects if the unit must restart from its last snapshot. */
   readonly failure?: Promise<never>
+  /** A unit that has this drains before an orderly stop. */
+  readonly interrupt?: DrainingShard['interrupt']
   readonly stop?: (() => void | Promise<void>) | undefined
   /**
    * Shortens the second interval between periodic snapshots to this share. Units that have started together

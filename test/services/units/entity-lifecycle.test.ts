@@ -76,7 +76,7 @@ describe('entities', () => {
     await settled()
     expect(await outcome(Promise.resolve(group[Symbol.asyncDispose]()))).toBe('pending')
     await node.pass(UNIT_LIMITS.drainMs)
-    expect(stop).toHaveBeenCalledTimes(1)
+    expect(stop).not.toHaveBeenCalled()
     slow.open()
     expect(await Promise.all([first, second].map(outcome))).toEqual([undefined, expect.any(RequestDeclined)])
     await settled()

@@ -55,7 +55,7 @@ async function shop(
   return { test, order, left, ordersOnOther, handledOn, [Symbol.asyncDispose]: () => test.close() }
 }
 
-test.each(['at once', 'after an await'] as const)(
+test.each(['at once', 'after an await', 'with the signal'] as const)(
   'a draining shard serves the call that a request made %s awaits',
   async (how) => {
     await using all = await shop(how)
@@ -63,14 +63,6 @@ test.each(['at once', 'after an await'] as const)(
     expect(await all.test.advanceUntil(all.left, { timeoutMs: 2000 })).toMatchObject({ reason: 'left' })
   },
 )
-
-test('such a request with the signal of its shard fails instead, and delays the handover no further', async () => {
-  await using all = await shop('with the signal')
-  await expect(all.test.advanceUntil(all.order, { timeoutMs: 550 })).rejects.toMatchObject({
-    cause: { code: 'ERR_SKEIN_ABORTED' },
-  })
-  expect(await all.test.advanceUntil(all.left, { timeoutMs: 2000 })).toMatchObject({ reason: 'left' })
-})
 
 /** Each handler of `orders` awaits `stock` for as many ms as its message says. `stock` never calls back. */
 async function slowShop() {

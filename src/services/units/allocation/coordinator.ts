@@ -330,7 +330,7 @@ export class Coordinator {
 
   /**
    * The only member that may release shards now, if any. Liveness: entities may wait for each other during a
-   * handoff, which `handoff-drain.ts` resolves within one member only. The others wait at most `turnMs`.
+   * handoff, which `handoff-drain.ts` resolves fastest within one member. The others wait at most `turnMs`.
    */
   #releasingMember(nowMs: number): Uid | undefined {
     if (this.#releasing === undefined || nowMs >= this.#releasing.untilMs) return undefined

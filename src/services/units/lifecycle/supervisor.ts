@@ -88,13 +88,13 @@ export class UnitSupervisor {
   readonly name: string
   /** Resolves when the unit has stopped or was abandoned. */
   readonly ended: Promise<void>
+  readonly drain: Drain
   readonly #program: UnitProgram
   readonly #ports: UnitPorts
   #abortController = sharedController()
   #running: Incarnation | undefined
   /** Serializes messages and snapshots. */
   readonly #mailbox: Mailbox
-  readonly #drain: Drain
   /** Why the unit has not started, or an empty string. */
   #whyNotStarted = ''
   /** The fencing token of the latest incarnation on this node. */
@@ -123,7 +123,7 @@ export class UnitSupervisor {
     this.#ports = ports
     this.#idleSinceMs = ports.runtime.clock.nowMs()
     this.#mailbox = new Mailbox(undefined, ports.runtime.clock)
-    this.#drain = new Drain(ports.runtime.clock)
+    this.drain = new Drain(ports.runtime.clock)
     // A unit outlives the call that happened to start it, and must not inherit its async context.
     this.ended = new Promise((resolve) => {
       this.#markEnded = resolve
@@ -154,13 +154,8 @@ export class UnitSupervisor {
     )
   }
 
-  /** True while a shard finishes its messages before a handoff. See `handoff-drain.ts`. */
-  get isDraining(): boolean {
-    return this.#drain.isOn
-  }
-
-  get drain(): Pick<Drain, 'admitsAll' | 'extendFor'> {
-    return this.#drain
+  get turns(): TurnHost | undefined {
+    return this.#running?.turns
   }
 
   /** Returns the unit's response to borrowed bytes: synchronously, unless the message or its handler must wait. */
@@ -189,7 +184,7 @@ export class UnitSupervisor {
       )
       return this.#ports.faults?.watch(this.name, undefined, bytes, result) ?? result
     }
-    this.#drain.enter()
+    this.drain.enter()
     const queued = () =>
       released(turn.unlessCycle(this.#mailbox.message(bytes.length, refuseLate, answer, bytes)), this.name)
     const inTurn = unit.isConcurrent === true ? (answer as () => NowOrLater<UnitAnswer>) : queued
@@ -208,12 +203,12 @@ export class UnitSupervisor {
   readonly #onAnswer = (answer: UnitAnswer): Payload | undefined => {
     // Not `RequestDeclined`: the message was handled, so the sender must not retry automatically.
     if (this.#isFenced) return this.#onFailure(responseWithheld(this.name))
-    this.#drain.leave()
+    this.drain.leave()
     return answer ?? undefined
   }
 
   readonly #onFailure = (error: unknown): never => {
-    this.#drain.leave()
+    this.drain.leave()
     if (error instanceof RequestDeclined || error instanceof HandlerFailure) throw error
     throw new HandlerFailure(topicOf({ unit: this.name }), error)
   }
@@ -275,13 +270,13 @@ export class UnitSupervisor {
    */
   stop(reason: UnitStopReason): void {
     const isOrderly = reason !== 'closed' && reason !== 'fenced'
-    if (isOrderly && this.isRunning && this.#running?.unit.isConcurrent === true)
-      this.#drain.begin(() => this.#stopNow(reason))
+    const interrupt = isOrderly && this.isRunning ? this.#running?.unit.interrupt : undefined
+    if (interrupt !== undefined) this.drain.begin({ interrupt, stop: () => this.#stopNow(reason) })
     else this.#stopNow(reason)
   }
 
   #stopNow(reason: UnitStopReason): void {
-    this.#drain.end()
+    this.drain.end()
     if (reason === 'fenced') this.#isFenced = true
     if (this.#stopReason !== undefined) return
     this.#stopReason = reason
@@ -406,7 +401,7 @@ export class UnitSupervisor {
     refuseGenerator(unit?.handle, 'handle')
     if (unit?.save !== undefined) writer?.forgetBytes()
     noteHandler(unit?.handle)
-    const turns = new TurnHost(context, this.#ports.runtime, this.#drain)
+    const turns = new TurnHost(context, this.#ports.runtime, this.drain)
     incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer, turns }
     if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
     // Avoid an unhandled rejection before `#runUntilStopped` awaits it.

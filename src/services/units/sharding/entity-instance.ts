@@ -72,17 +72,18 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
   constructor(
     readonly id: string,
     mailbox: Mailbox,
+    signal: AbortSignal,
     ports: InstancePorts,
   ) {
     this.#mailbox = mailbox
     this.#ports = ports
-    const { name, fence, signal, ready } = ports.context
+    const { name, fence, ready } = ports.context
     this.context = {
       name,
       fence,
       signal,
       headers: NO_HEADERS,
-      ready,
+      ready: () => ready().then(() => signal.throwIfAborted()),
       save: withReceipt(() => this.#save(), ports.copies),
       passivate: () => void this.passivate(),
       ...mailbox.contextFields(),
@@ -97,6 +98,11 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
 
   get isStarting(): boolean {
     return this.#phase === 'starting'
+  }
+
+  /** True if the next message needs another instance: after an undo, or after the signal of a draining shard. */
+  get mustRestart(): boolean {
+    return this.isDiscarded || this.context.signal.aborted
   }
 
   started(entity: RunningEntity): void {
@@ -183,26 +189,39 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
   /** Passivates the entity after its current message. Queued messages go to the next instance. */
   async passivate(isNext = true): Promise<void> {
     if (this.#phase === 'stopped') return
-    const { id, state } = this
-    const { gate, states, failed } = this.#ports
-    const end = async () => {
-      // Only this instance can undo its messages.
-      if (this.pending !== undefined) await this.pending.catch(() => {})
-      if (this.#phase !== 'running' || this.isDiscarded) return
-      if (state !== undefined) {
-        await state.capture()
-        states.put(id, states.of(id), true)
-      } else if (gate !== undefined) {
-        const sequence = ++this.#lastRequested
-        const snapshot = await this.#entity?.snapshot?.()
-        // A newer state was saved meanwhile. Try again after the queued messages.
-        if (sequence < this.#lastRequested) return void this.passivate(false)
-        states.passivate(id, stateOf(id, snapshot))
-        this.#lastRecorded = sequence
-      }
-      await this.stop('passivating')
+    await this.#mailbox
+      .turn(() => this.#passivateNow(), isNext)
+      .catch((error) => this.#ports.failed(this.id, error))
+  }
+
+  /** Call it within a turn of the mailbox. The instance keeps running if its state cannot be recorded. */
+  async endForRestart(): Promise<void> {
+    try {
+      if (!this.isDiscarded) await this.#passivateNow()
+      if (this.isDiscarded) await this.stop()
+    } catch (error) {
+      this.#ports.failed(this.id, error)
     }
-    await this.#mailbox.turn(end, isNext).catch((error) => failed(id, error))
+  }
+
+  async #passivateNow(): Promise<void> {
+    const { id, state } = this
+    const { gate, states } = this.#ports
+    // Only this instance can undo its messages.
+    if (this.pending !== undefined) await this.pending.catch(() => {})
+    if (this.#phase !== 'running' || this.isDiscarded) return
+    if (state !== undefined) {
+      await state.capture()
+      states.put(id, states.of(id), true)
+    } else if (gate !== undefined) {
+      const sequence = ++this.#lastRequested
+      const snapshot = await this.#entity?.snapshot?.()
+      // A newer state was saved meanwhile. Try again after the queued messages.
+      if (sequence < this.#lastRequested) return void this.passivate(false)
+      states.passivate(id, stateOf(id, snapshot))
+      this.#lastRecorded = sequence
+    }
+    await this.stop('passivating')
   }
 
   /** Call it within a turn of the mailbox, also after a failed start. The changes of a typed `stop` hook are saved. */

@@ -15,7 +15,7 @@ export interface Entity {
   stop?(): void | Promise<void>
 }
 
-/** `name`, `fence` and `signal` are those of the shard. */
+/** `name` and `fence` are those of the shard. `signal` aborts when the shard must stop. */
 export interface EntityContext extends UnitContext {
   /**
    * Saves this entity's current state without waiting for the handler to return. Await it before an effect

@@ -1,33 +1,56 @@
 /**
- * Delays the stop of a shard until no message is in progress. Liveness: a handler may await another entity of
- * this or another draining shard, and declining that message would deadlock the handoff. So a draining shard
- * still accepts messages from members that may run such handlers. The awaited entity can also be on any other
- * member, and call back. So the shard accepts all messages while a request of its handlers is overdue.
- * Most of them could have waited for the next owner, so the stop signal must not cut them short.
+ * Delays the stop of a shard until no message is in progress. Liveness: a handler may wait, through any number of
+ * others, for an entity of this shard. Declining that entity's message would deadlock the handoff. So a draining
+ * shard accepts:
  *
- * `UnitSupervisor` counts the messages here, and `receiver.ts` decides which senders are accepted.
+ * - a request whose chain of callers names one of its turns, always;
+ * - messages from members whose shards may drain too, until the entities' signal aborts;
+ * - all messages while a request of its turns is overdue, because the chain ends at a lock or a plain handler;
+ * - all messages while a handler outlasts the signal, because it may wait for something that skein cannot see.
+ *
+ * The last rule can let in further slow handlers. They get twice the time before the next signal, so that the shard
+ * becomes idle under constant load. `UnitSupervisor` counts the messages here, and `receiver.ts` asks.
  */
 import type { ShellClock } from '../../../time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
 
+/** The handlers that ran when their signal aborted, and how long the shard may stay open for them. */
+export interface Interrupted {
+  readonly finished: Promise<unknown>
+  readonly limitMs: number
+}
+
+export interface DrainingShard {
+  /** Aborts the entities' signal. Returns undefined if no entity is busy. */
+  interrupt(): Interrupted | undefined
+  stop(): void
+}
+
 export class Drain {
   readonly #clock: ShellClock
+  #shard: DrainingShard | undefined
+  #timer: { cancel(): void } | undefined
+  /** `extended` waits only for the responses in `#admitted`. Then `closed` and `open` alternate. */
+  #stage: 'first' | 'extended' | 'closed' | 'open' = 'first'
+  #roundMs: number = UNIT_LIMITS.drainMs
+  #mayReopen = true
   #inProgress = 0
   /** The unanswered requests of this shard's handlers, the oldest first. */
   readonly #requests = new Set<{ readonly sinceMs: number }>()
   #hasAdmittedAll = false
-  /** The pending responses to the messages that only `admitsAll` has let in. */
+  /** The pending responses to messages that could have waited for the next owner. The signal spares them. */
   readonly #admitted = new Set<Promise<unknown>>()
-  /** The first `drainMs` are over, and the shard waits only for those responses. */
-  #isExtended = false
-  #pendingStop: { readonly timer: { cancel(): void }; readonly stop: () => void } | undefined
 
   constructor(clock: ShellClock) {
     this.#clock = clock
   }
 
   get isOn(): boolean {
-    return this.#pendingStop !== undefined
+    return this.#shard !== undefined
+  }
+
+  get hasInterrupted(): boolean {
+    return this.#stage === 'closed' || this.#stage === 'open'
   }
 
   /** Liveness: later requests do not count, or the messages that were admitted could keep the shard open. */
@@ -39,7 +62,7 @@ export class Drain {
 
   /** Whether the draining shard accepts a message from any sender now. */
   admitsAll(): boolean {
-    if (this.#isExtended) return false
+    if (this.#stage !== 'first') return this.#stage === 'open'
     const [oldest] = this.#requests
     const isOverdue =
       oldest !== undefined && this.#clock.nowMs() - oldest.sinceMs >= UNIT_LIMITS.nestedRequestMs
@@ -47,11 +70,11 @@ export class Drain {
     return isOverdue
   }
 
-  /** Delays the stop for a message that `admitsAll` has let in, by at most another `drainMs`. */
+  /** Delays the first signal for this response, by at most another `drainMs`. */
   extendFor(response: Promise<unknown>): void {
     const onSettled = () => {
       this.#admitted.delete(response)
-      if (this.#isExtended && this.#admitted.size === 0) this.#pendingStop?.stop()
+      if (this.#stage === 'extended' && this.#admitted.size === 0) this.#interrupt()
     }
     this.#admitted.add(response)
     response.then(onSettled, onSettled)
@@ -64,27 +87,53 @@ export class Drain {
 
   leave(): void {
     this.#inProgress -= 1
-    if (this.#inProgress === 0) this.#pendingStop?.stop()
+    if (this.#inProgress === 0) this.#shard?.stop()
   }
 
-  /** Calls `stop` once idle, or after `drainMs`, because a handler may be waiting for the stop signal. */
-  begin(stop: () => void): void {
-    if (this.#inProgress === 0) stop()
-    else if (this.#pendingStop === undefined) this.#wait(stop, () => this.#stopOrExtend(stop))
+  /** Stops the shard once it is idle. The signal aborts after `drainMs`, because a handler may be waiting for it. */
+  begin(shard: DrainingShard): void {
+    if (this.#inProgress === 0) return shard.stop()
+    if (this.#shard !== undefined) return
+    this.#shard = shard
+    this.#after(this.#roundMs, () => {
+      if (this.#admitted.size === 0) return this.#interrupt()
+      this.#stage = 'extended'
+      this.#after(this.#roundMs, () => this.#interrupt())
+    })
   }
 
-  #stopOrExtend(stop: () => void): void {
-    this.#isExtended = this.#admitted.size > 0
-    if (this.#isExtended) this.#wait(stop, stop)
-    else stop()
-  }
-
-  #wait(stop: () => void, onTimeout: () => void): void {
-    this.#pendingStop = { timer: this.#clock.schedule(UNIT_LIMITS.drainMs, onTimeout), stop }
+  /** A shutdown needs its remaining time for the last snapshots, so the shard stops with its first signal. */
+  hurry(): void {
+    this.#mayReopen = false
+    if (this.hasInterrupted) this.#shard?.stop()
   }
 
   end(): void {
-    this.#pendingStop?.timer.cancel()
-    this.#pendingStop = undefined
+    this.#timer?.cancel()
+    this.#shard = undefined
+  }
+
+  #interrupt(): void {
+    const shard = this.#shard
+    if (shard === undefined) return
+    const { nestedRequestMs, drainMaxMs } = UNIT_LIMITS
+    const handlers = this.#mayReopen && this.#roundMs < drainMaxMs ? shard.interrupt() : undefined
+    if (handlers === undefined) return shard.stop()
+    this.#stage = 'closed'
+    this.#after(Math.min(nestedRequestMs, handlers.limitMs), () => {
+      this.#stage = 'open'
+      this.#after(Math.max(0, handlers.limitMs - nestedRequestMs), () => shard.stop())
+    })
+    void handlers.finished.then(() => {
+      if (!this.isOn) return
+      this.#stage = 'closed'
+      this.#roundMs *= 2
+      this.#after(this.#roundMs, () => this.#interrupt())
+    })
+  }
+
+  #after(ms: number, task: () => void): void {
+    this.#timer?.cancel()
+    this.#timer = this.#clock.schedule(ms, task)
   }
 }

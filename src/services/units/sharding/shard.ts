@@ -43,6 +43,7 @@ import {
 import { answerQuery, type EntityInfo } from './entity-list.js'
 import type { EntityStates } from './entity-states.js'
 import { IdleTracker } from './idle-tracker.js'
+import { ShardStop } from './shard-stop.js'
 
 /** An entity that is starting, running or stopping. */
 class Resident {
@@ -91,6 +92,7 @@ export interface EntityPorts {
 
 export class Entities {
   readonly busyMailboxes = new Set<Mailbox>()
+  readonly stopping: ShardStop
   readonly #residents = new Map<string, Resident>()
   readonly #states: EntityStates
   readonly #factory: EntityFactory | TypedEntities
@@ -109,10 +111,6 @@ export class Entities {
   /** Set after the final snapshot. Later changes are not saved. */
   #isPastFinalSave = false
   #hasStopped = false
-  #stoppingSinceMs: number | undefined
-  /** An entity that is not busy has had a message refused, because this shard is stopping. */
-  #blocksOthers = false
-  #abandonIfDue: (() => void) | undefined
 
   /** `states` are those of the shard's last snapshot. */
   constructor(
@@ -124,6 +122,7 @@ export class Entities {
     this.#factory = factory
     this.#context = context
     this.#ports = ports
+    this.stopping = new ShardStop(context, this.#residents, ports)
     this.#touched = ports.saveState && new Set()
     this.#states = states
     this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) =>
@@ -143,7 +142,7 @@ export class Entities {
           failed(id, error)
         },
         recovered: (id) => ports.faults?.recovered('alarm', context.name, id),
-        signal: context.signal,
+        signal: this.stopping.signal,
         whenSaved: (id) => gate?.whenSaved(id),
       })
     states.onChange = (id, state) => {
@@ -226,8 +225,7 @@ export class Entities {
   /** Called for each message that is declined because this shard is stopping. */
   refused(bytes: Uint8Array): void {
     const { id = '' } = readEntityMessage(bytes)
-    this.#blocksOthers ||= this.#residents.get(id)?.mailbox.isIdle !== false
-    this.#abandonIfDue?.()
+    this.stopping.refused(id)
   }
 
   /** Borrows `bytes`. It is synchronous if the entity is idle and its handler is synchronous. */
@@ -244,7 +242,7 @@ export class Entities {
       const why = `${id} is in another shard here; offer this name with the same number of shards on all members`
       throw new DeliveryFailure(this.#topicOf(id), new Error(why), 'start')
     }
-    refuseLate = turn.admit(id, refuseLate)
+    refuseLate = turn.admit(id, refuseLate, this.stopping.signal)
     const resident = this.#residentOf(id)
     const { mailbox, entity } = resident
     const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
@@ -262,8 +260,7 @@ export class Entities {
     if (gate === undefined) return undefined
     // A stopping shard takes its final snapshot.
     const isLast = this.#context.signal.aborted
-    if (isLast) this.#stoppingSinceMs ??= this.#ports.clock.nowMs()
-    const turnMs = isLast ? (this.#ports.abandonAfterMs ?? UNIT_LIMITS.turnMs) : UNIT_LIMITS.entityTurnMs
+    const turnMs = isLast ? this.stopping.leftMs() : UNIT_LIMITS.entityTurnMs
     const collect = (resident: Resident) =>
       !isLast && (resident.isAwaited || this.#isPastFinalSave)
         ? undefined
@@ -344,40 +341,8 @@ export class Entities {
     const stops = await this.#beginAll(this.#residents.values(), (resident) =>
       resident.mailbox.turn(() => resident.instance?.stop()),
     )
-    await this.#stoppedOrAbandoned(Promise.allSettled(stops), count)
+    await this.stopping.stoppedOrAbandoned(Promise.allSettled(stops), count)
     this.#hasStopped = true
-  }
-
-  /** A resident is removed when it has stopped, so those that remain are hanging. */
-  #stoppedOrAbandoned(stopped: Promise<unknown>, count: number): Promise<void> {
-    const { clock, abandonAfterMs, failed } = this.#ports
-    const limitMs = abandonAfterMs ?? UNIT_LIMITS.turnMs
-    // A hung handler may have used up the limit during the last snapshot. The others still get time to stop.
-    const leftMs = Math.max(
-      limitMs / 10,
-      limitMs - (clock.nowMs() - (this.#stoppingSinceMs ?? clock.nowMs())),
-    )
-    return new Promise((resolve) => {
-      const finish = () => {
-        timer.cancel()
-        this.#abandonIfDue = undefined
-        resolve()
-      }
-      const timer = clock.schedule(leftMs, () => {
-        this.#abandonIfDue = () => {
-          // By default, hung entities are abandoned only if others wait for the move: one has stopped, or has
-          // had a message refused.
-          if (abandonAfterMs === undefined && !this.#blocksOthers && this.#residents.size === count) return
-          for (const { id, mailbox } of this.#residents.values()) {
-            mailbox.refuseWaiting()
-            failed(id, abandoned(id, `stop within abandonAfterMs (${limitMs} ms) while its shard moved`))
-          }
-          finish()
-        }
-        this.#abandonIfDue()
-      })
-      void stopped.then(finish)
-    })
   }
 
   #answer(
@@ -406,9 +371,8 @@ export class Entities {
       return this.#watch(resident.id, message, result)
     }
     const startAndHandle = async () => {
-      if (resident.instance?.isDiscarded)
-        await resident.instance.stop().catch((error) => this.#ports.failed(resident.id, error))
-      const entity = await this.#createEntity(resident)
+      if (resident.instance?.mustRestart) await resident.instance.endForRestart()
+      const entity = resident.entity ?? (await this.#createEntity(resident))
       if (!this.#hasStopped) refuseLate()
       return await handle(entity)
     }
@@ -420,7 +384,7 @@ export class Entities {
     }
     return whenDone(
       () =>
-        resident.entity === undefined || resident.instance!.isDiscarded
+        resident.entity === undefined || resident.instance!.mustRestart
           ? startAndHandle()
           : handle(resident.entity),
       (answer) => {
@@ -462,7 +426,7 @@ export class Entities {
   /** Creates the entity, within a mailbox turn. After a failure, the next message tries again. */
   async #createEntity(resident: Resident): Promise<RunningEntity> {
     const { id, mailbox } = resident
-    const instance = new EntityInstance(id, mailbox, this.#instancePorts)
+    const instance = new EntityInstance(id, mailbox, this.stopping.signal, this.#instancePorts)
     const { clock, abandonAfterMs } = this.#ports
     const [factory, stored] = [this.#factory, this.#states.of(id)]
     try {
@@ -488,7 +452,7 @@ export class Entities {
       return made
     } catch (error) {
       void instance.stop()
-      if (!this.#context.signal.aborted) this.#ports.faults?.failed('load', this.#context.name, id, error)
+      if (!instance.context.signal.aborted) this.#ports.faults?.failed('load', this.#context.name, id, error)
       throw error
     }
   }

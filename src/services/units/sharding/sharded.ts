@@ -115,6 +115,7 @@ export function sharded(
         snapshotPhase: 1 - ((number * GOLDEN_RATIO) % 1),
         handle: entities.handle.bind(entities),
         save: () => entities.save(),
+        interrupt: () => entities.stopping.interrupt(),
         stop: () => entities.stop().finally(() => running.delete(context.name)),
       }
     },

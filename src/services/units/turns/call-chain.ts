@@ -27,6 +27,12 @@ export function extendChain(callers: string | undefined, link: string): string {
   return chain
 }
 
+export function includesAny(callers: string, links: Iterable<string>): boolean {
+  const chain = callers.split(SEPARATOR)
+  for (const link of links) if (chain.includes(link)) return true
+  return false
+}
+
 /** `link` is the current turn of the recipient. */
 export function cycleOf(callers: string, link: string, to: Addressee): Error | undefined {
   const links = callers.split(SEPARATOR)

@@ -35,7 +35,7 @@ import { UNIT_LIMITS } from '../limits.js'
 import type { Drain } from '../sharding/handoff-drain.js'
 import type { RefuseLate, UnitContext } from '../unit.js'
 import type { Addressee } from '../unit-names.js'
-import { CHAIN_HEADER, cycleOf, extendChain, linkOf, withoutChain } from './call-chain.js'
+import { CHAIN_HEADER, cycleOf, extendChain, includesAny, linkOf, withoutChain } from './call-chain.js'
 import type { Output } from './unsaved-turns.js'
 
 /** What a turn needs of the state that its handler works on. */
@@ -55,16 +55,24 @@ export class TurnHost {
   linkCount = 0
 
   constructor(
-    readonly context: Pick<UnitContext, 'name' | 'fence' | 'signal'>,
+    readonly context: Pick<UnitContext, 'name' | 'fence'>,
     readonly runtime: Pick<ServiceRuntime, 'clock' | 'publish'>,
     readonly drain: Pick<Drain, 'requestStarted'>,
   ) {}
+
+  /** Whether a running turn is among the callers of the request that has these headers. */
+  awaits(headers: MessageHeaders): boolean {
+    const callers = headers[CHAIN_HEADER]
+    return callers !== undefined && includesAny(callers, this.links.values())
+  }
 }
 
 export class Turn implements RunningTurn {
   isOver = false
   isCalling = false
   #entity: string | undefined
+  /** The signal in the entity's context. */
+  #signal: AbortSignal | undefined
   #state: TurnState | undefined
   /** Speed: most turns make no call. */
   #calls: Calls | undefined
@@ -88,8 +96,9 @@ export class Turn implements RunningTurn {
   }
 
   /** Names the entity that the message is for, if any. Returns the `refuseLate` for its mailbox. */
-  admit(entity: string | undefined, refuseLate: RefuseLate): RefuseLate {
+  admit(entity: string | undefined, refuseLate: RefuseLate, signal?: AbortSignal): RefuseLate {
     this.#entity = entity
+    this.#signal = signal
     const link = this.#callers && this.host.links.get(entity)
     const error = link && cycleOf(this.#callers!, link, this.#addressee)
     return error ? this.#suspect(link, error, refuseLate) : refuseLate
@@ -233,7 +242,9 @@ export class Turn implements RunningTurn {
       this.#state === undefined ? this.#call(request.start) : this.#afterSave(request, this.#state)
     // With that signal, the handler has chosen that its request fails in a handover.
     const onSettled =
-      request.signal === this.host.context.signal ? undefined : this.host.drain.requestStarted()
+      request.signal !== undefined && request.signal === this.#signal
+        ? undefined
+        : this.host.drain.requestStarted()
     const calls = this.#ownCalls
     const { topic } = request
     const result = new Promise<T>((resolve, reject) => {
