@@ -8,7 +8,6 @@ import { UNIT_TOPIC, WARM_UP_TOPIC } from '../../messaging/dispatch/topics.js'
 import { FrameWriter } from '../../messaging/peers/frame-writer.js'
 import type { PeerLink } from '../../messaging/peers/peer-link.js'
 import type { Link } from '../../messaging/ports.js'
-import type { Stream } from '../../messaging/streams/stream.js'
 import { StreamTable } from '../../messaging/streams/streams.js'
 import { unitLabel } from '../../services/units/delivery/call-labels.js'
 import { DATA_OVERHEAD_BYTES, DataKind } from '../../wire/data-frame.js'
@@ -32,7 +31,7 @@ export class MessageMeter {
     const links = FrameWriter.prototype as PeerLink
     const [postFast, postAny] = [links['postFast'], links['postAny']]
     const { postStraight } = links
-    const { writeData } = StreamTable.prototype
+    const { writeData, writeValue } = StreamTable.prototype
     links.postStraight = function (...args) {
       const isWritten = postStraight.apply(this, args)
       if (isWritten) meter.posted(this, args[0] & 0xff, args[1], args[3])
@@ -50,7 +49,12 @@ export class MessageMeter {
     }
     StreamTable.prototype.writeData = function (stream, bytes, from, to) {
       writeData.call(this, stream, bytes, from, to)
-      meter.add(this['link'], (stream as Stream).topic, to - from)
+      meter.add(this['link'], stream.topic, to - from)
+    }
+    StreamTable.prototype.writeValue = function (stream, payload, bytesMax) {
+      const bytes = writeValue.call(this, stream, payload, bytesMax)
+      meter.add(this['link'], stream.topic, bytes)
+      return bytes
     }
   }
 

@@ -1,14 +1,14 @@
 /** Streams of `message()` values: the opener sends inputs, and the handler yields outputs. */
 
 import { InvalidOptionError } from '../../options/invalid-option.js'
-import { andThen, type NowOrLater } from '../../platform/now-or-later.js'
+import { andThen } from '../../platform/now-or-later.js'
 import type { Payload } from '../bytes.js'
-import { isSource, isUnsent, responsesOf, unsentResult } from '../dispatch/results.js'
-import { type LazySource, overSource } from '../dispatch/sources.js'
+import { isSource, responsesOf } from '../dispatch/results.js'
+import type { LazySource } from '../dispatch/sources.js'
 import { withDeclaredErrors } from '../dispatch/stream-errors.js'
 import { DECLARERS } from '../dispatch/topics.js'
 import { copyHeaders } from '../headers.js'
-import { refusedRequest } from '../invalid-message.js'
+import { invalidAnswer, refusedInput, refusedRequest } from '../invalid-message.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { resolveCall } from '../requests/parent.js'
 import { IncomingHalf } from '../streams/incoming.js'
@@ -19,13 +19,13 @@ import {
   type AnyStreamType,
   isStreamType,
   type MessageType,
-  readAnswer,
   type StreamType,
   typeOf,
-  withInput,
 } from './message-type.js'
-import { payloadOf, type Refuse } from './shape.js'
-import { chunkOf, type Framing, readResponses, readValues } from './value-stream.js'
+import { payloadOf, type Refuse, readRange } from './shape.js'
+import { type Origin, ValueChunks } from './value-chunks.js'
+import type { Framing, ReadValue } from './value-framing.js'
+import { ValueReader } from './value-reader.js'
 
 /**
  * A `MessageStream` of values. An undecodable value throws `CodecError` in the read loop and cancels the
@@ -78,9 +78,12 @@ export function openStream<Stream>(
   const type = typeOf(given as AnyMessageType)
   const framing = framingOf(type, bytesMax)
   const stream = open(type.topic, chunksOfSource(type, framing, source), own)
-  return typedStream(stream, () =>
-    readResponses(framing, stream, (bytes) => readAnswer(type, bytes)),
-  ) as Stream
+  return typedStream(stream, () => new ValueReader(framing, stream, answerReader(type), 'atOnce')) as Stream
+}
+
+function answerReader({ topic, output }: MessageType | StreamType): ReadValue<unknown> {
+  const refuse: Refuse = (issues, cause) => invalidAnswer(topic, issues, cause)
+  return (bytes, from, to) => readRange(output, bytes, from, to, refuse)
 }
 
 /** Copies the options, because a router's stream may wait for an instance, or move to another. */
@@ -113,11 +116,13 @@ function openDeclared(
   const chunks =
     type.stream === 'server' ? chunksOfRequest(type, framing, input) : chunksOfSource(type, framing, input)
   const stream = open(topic, chunks, { ...options, onDiscarded })
-  const values = readResponses(framing, stream, (bytes) => {
+  const readAnswer = answerReader(type)
+  const read: ReadValue<unknown> = (bytes, from, to) => {
     // One chunk can hold thousands of values, which would delay a timeout or a cancellation.
     if (failure !== undefined) throw failure.error
-    return readAnswer(type, bytes)
-  })
+    return readAnswer(bytes, from, to)
+  }
+  const values = new ValueReader(framing, stream, read, 'atOnce')
   return typedStream(stream, () => values)
 }
 
@@ -137,7 +142,8 @@ function chunksOfSource(
   source: unknown,
 ): AsyncIterable<Payload> | undefined {
   if (source === undefined) return undefined
-  if (isSource(source)) return chunksOf(framing, (value) => payloadOf(type.input, value), source)
+  if (isSource(source))
+    return new ValueChunks(framing, (value) => payloadOf(type.input, value), source, 'opener')
   const expected =
     "an array or async iterable; pass one value as [value], or declare the type with stream: 'server'"
   throw new InvalidOptionError('source', source, expected)
@@ -154,7 +160,7 @@ function chunksOfRequest(
     throw new InvalidOptionError('request', request, expected)
   }
   const bytes = new Uint8Array(input.encode(request))
-  return chunksOf(framing, () => bytes, [bytes])
+  return new ValueChunks(framing, () => bytes, [bytes], 'opener')
 }
 
 type AnyStreamHandler = (input: never, context: MessageContext) => unknown
@@ -171,7 +177,7 @@ export function streamHandlerOf(
   const { conform, declare } = output
   const encode = (value: unknown) => payloadOf(output, value)
   const conformed = conform && ((value: unknown) => andThen(conform(value), encode))
-  const respond: Respond = (values, of) => chunksOf(framing, conformed ?? encode, values, of)
+  const respond: Respond = (values, of) => new ValueChunks(framing, conformed ?? encode, values, of)
   const isServer = isStreamType(type) && type.stream === 'server'
   const handler = isServer
     ? ofRequest(type, framing, given, respond)
@@ -185,9 +191,6 @@ export function streamHandlerOf(
 
 /** Turns a handler's values into chunks. */
 type Respond = (values: LazySource, of: Origin) => AsyncIterable<Uint8Array>
-
-/** Whose values they are. A `lazyHandler` starts only when its first value is wanted. */
-type Origin = 'opener' | 'handler' | 'lazyHandler'
 
 function ofRequest(
   type: StreamType,
@@ -209,11 +212,12 @@ function ofValues(
   handler: AnyStreamHandler,
   respond: Respond,
 ): StreamHandler {
-  const read = (bytes: Uint8Array) => withInput(type, bytes, (value) => value)
+  const refuse: Refuse = (issues, cause) => refusedInput(type.topic, issues, cause)
+  const read: ReadValue<unknown> = (bytes, from, to) => readRange(type.input, bytes, from, to, refuse)
   return (incoming, context) => {
     const isDeclared = type.stream !== undefined
     if (isDeclared && incoming instanceof IncomingHalf) incoming.endsWithHandler = true
-    const result = handler(readValues(framing, incoming, read) as never, context)
+    const result = handler(new ValueReader(framing, incoming, read, 'inOrder') as never, context)
     if (isSource(result)) return respond(result, 'handler')
     // An interceptor can await this promise, to learn when the handler has finished.
     if (!isDeclared)
@@ -236,30 +240,11 @@ async function readRequest(
   const wrongCount = (count: string) =>
     refuse([{ message: `a server stream takes one request, but the caller sent ${count}`, path: [] }])
   let request: Uint8Array | undefined
-  for await (const bytes of readValues(framing, incoming, (bytes) => bytes)) {
+  const read: ReadValue<Uint8Array> = (bytes, from, to) => bytes.subarray(from, to)
+  for await (const bytes of new ValueReader(framing, incoming, read, 'inOrder')) {
     if (request !== undefined) throw wrongCount('more')
     request = bytes
   }
   if (request === undefined) throw wrongCount('none')
   return input.read(request, refuse)
-}
-
-/**
- * Yields a chunk for each value. Speed: this is the only generator between the application's and the lane,
- * because each one costs several promises per value.
- */
-function chunksOf(
-  framing: Framing,
-  encode: (value: unknown) => NowOrLater<Payload>,
-  given: LazySource,
-  of: Origin = 'opener',
-): AsyncIterable<Uint8Array> {
-  return overSource(given, of === 'handler', async function* (open) {
-    const { values, returned } = await open()
-    for await (const value of values) {
-      const payload = encode(value)
-      yield chunkOf(framing, payload instanceof Promise ? await payload : payload)
-    }
-    if (of !== 'opener' && isUnsent(await returned())) throw unsentResult(framing.topic)
-  })
 }

@@ -2,7 +2,7 @@
 import { types } from 'node:util'
 import { SkeinError } from '../../errors.js'
 import { isBytes, isThenable } from '../bytes.js'
-import { overSource, type Source } from './sources.js'
+import { DONE, type Source, SourceOnDemand } from './sources.js'
 
 /** Bytes are iterable, but are one value. */
 export function isSource(value: unknown): value is Source {
@@ -33,11 +33,18 @@ export function unsentResult(topic: string): SkeinError {
 export function yieldResponses(topic: string, result: unknown): AsyncIterableIterator<unknown> {
   const given =
     isSource(result) && !isThenable(result) ? result : async () => responsesOf(topic, await result)
-  return overSource(given, true, async function* (open) {
-    const { values, returned } = await open()
+  const source = new SourceOnDemand(given, true)
+  const generator = (async function* () {
+    const { values, returned } = await source.open()
     yield* values
     if (isUnsent(await returned())) throw unsentResult(topic)
-  })
+  })()
+  const iterator: AsyncIterableIterator<unknown> = {
+    [Symbol.asyncIterator]: () => iterator,
+    next: () => generator.next(),
+    return: () => Promise.all([source.close(), generator.return()]).then(() => DONE),
+  }
+  return iterator
 }
 
 /** Makes a handler's generator throw if it ends with a value, which an interceptor's own generator would discard. */

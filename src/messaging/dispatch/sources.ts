@@ -9,15 +9,18 @@ export type Source<Value = unknown> = AsyncIterable<Value> | (Iterable<Value> & 
 /** A function runs when the source is needed. A source is never awaited, because it may also be a thenable. */
 export type LazySource<Value = unknown> = Source<Value> | (() => Promise<Source<Value>>)
 
-interface OpenSource<Value> {
+export interface OpenSource<Value> {
+  readonly isAsync: boolean
+  /** For `for await`. It calls `next`. */
   readonly values: Source<Value>
+  next(): IteratorResult<Value> | Promise<IteratorResult<Value>>
   /** The value with which the iterator has ended, which `for await` discards. */
   returned(): Promise<unknown>
   /** Idempotent. */
   close(): Promise<unknown>
 }
 
-const DONE = { done: true, value: undefined } as const
+export const DONE = { done: true, value: undefined } as const
 
 /**
  * Returns an iterator whose `return()` also interrupts a step of a Node.js or web stream. Unless the stream `isOwned`,
@@ -74,7 +77,9 @@ function openSource<Value>(source: Source<Value>): OpenSource<Value> {
     ? { [Symbol.asyncIterator]: () => ({ next, return: close }) }
     : { [Symbol.iterator]: () => ({ next, return: () => (closing ? DONE : (iterator.return?.() ?? DONE)) }) }
   return {
+    isAsync,
     values: values as Source<Value>,
+    next,
     returned: async () => (closing === undefined ? (await step)?.value : undefined),
     close,
   }
@@ -85,41 +90,28 @@ export async function discard(source: Source): Promise<void> {
   await openSource(source).close()
 }
 
-/** Makes `return()` call `close` at once, and wait for both. */
-export function withReturn<Out>(
-  generator: AsyncGenerator<Out, unknown>,
-  close: () => unknown,
-): AsyncIterableIterator<Out> {
-  const iterator: AsyncIterableIterator<Out> = {
-    [Symbol.asyncIterator]: () => iterator,
-    next: () => generator.next(),
-    return: async () => {
-      await Promise.all([close(), generator.return(undefined)])
-      return DONE
-    },
-  }
-  return iterator
-}
+/** Opens a source when it is first needed. */
+export class SourceOnDemand<Value> {
+  readonly #given: LazySource<Value>
+  readonly #isOwned: boolean
+  #opened: Promise<OpenSource<Value>> | undefined
 
-/**
- * Runs the generator of `steps`, which reads a source. Closing the result closes the source, and ends once the source
- * has. Before the first step, that holds only for a source that `isOwned`.
- */
-export function overSource<Value, Out>(
-  given: LazySource<Value>,
-  isOwned: boolean,
-  steps: (open: () => Promise<OpenSource<Value>>) => AsyncGenerator<Out, unknown>,
-): AsyncIterableIterator<Out> {
-  let opened: Promise<OpenSource<Value>> | undefined
-  const start = async () => openSource(typeof given === 'function' ? await given() : given)
-  const open = () => {
-    opened ??= start()
-    return opened
+  constructor(given: LazySource<Value>, isOwned: boolean) {
+    this.#given = given
+    this.#isOwned = isOwned
   }
-  const close = (source: OpenSource<Value>) => source.close()
-  return withReturn(steps(open), () => {
+
+  open(): Promise<OpenSource<Value>> {
+    const given = this.#given
+    this.#opened ??= (async () => openSource(typeof given === 'function' ? await given() : given))()
+    return this.#opened
+  }
+
+  /** Ends once the source has closed. One that nothing has opened stays as it is, unless it `isOwned`. */
+  close(): Promise<unknown> | undefined {
+    const close = (source: OpenSource<Value>) => source.close()
     // The first step reports a source that has failed to open.
-    if (opened !== undefined) return opened.then(close, () => {})
-    return isOwned ? open().then(close) : undefined
-  })
+    if (this.#opened !== undefined) return this.#opened.then(close, () => {})
+    return this.#isOwned ? this.open().then(close) : undefined
+  }
 }

@@ -7,6 +7,7 @@ import type { Payload } from '../bytes.js'
 import { iteratorOf } from '../dispatch/sources.js'
 import { reopenAfter } from '../streams/held-stream.js'
 import { isAsyncIterable, type OpenOptions } from '../streams/stream.js'
+import { VALUE_STEPS } from '../streams/value-writing.js'
 import type { MessageStream } from '../types.js'
 import type { Attempt } from './attempts.js'
 import {
@@ -167,7 +168,7 @@ export class RoutedStream implements MessageStream {
   #share(source: AsyncIterable<Payload>): AsyncIterator<Payload> {
     this.#chunks ??= iteratorOf(source, false)
     const chunks = this.#chunks
-    return {
+    const shared: AsyncIterator<Payload> = {
       next: () => {
         this.#hasReadSource = true
         return chunks.next()
@@ -177,6 +178,14 @@ export class RoutedStream implements MessageStream {
         return { done: true, value: undefined }
       },
     }
+    const steps = VALUE_STEPS.get(chunks)
+    if (steps === undefined) return shared
+    const next = () => {
+      this.#hasReadSource = true
+      return steps.next()
+    }
+    VALUE_STEPS.set(shared, { next, encode: steps.encode })
+    return shared
   }
 }
 

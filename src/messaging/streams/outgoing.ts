@@ -7,6 +7,7 @@ import { DATA_LIMITS } from '../../transport/limits.js'
 import { isBytes, notBytes, PAYLOAD, type Payload } from '../bytes.js'
 import type { LoopPace } from '../dispatch/loop-pace.js'
 import { iteratorOf } from '../dispatch/sources.js'
+import { chunkOf, framedBytesMax, VALUE_STEPS } from './value-writing.js'
 
 export interface OutgoingOwner {
   /** True if the lane has room and no other stream is waiting for it. */
@@ -14,6 +15,8 @@ export interface OutgoingOwner {
   /** Requests a call to `step` when the lane has room. */
   onReady(): void
   write(bytes: Uint8Array, from: number, to: number): void
+  /** Frames an encoded value in the outbox, and returns the bytes written: at most `bytesMax`. */
+  writeValue(payload: Payload, bytesMax: number): number
   /** The source is exhausted. `returned` is the value with which the source has ended. */
   onSourceEnd(returned?: unknown): void
   /** The source threw. This can also happen after `stop`, during its cleanup. */
@@ -95,6 +98,17 @@ export class OutgoingHalf {
     if (this.chunkAt >= chunk.length) this.chunk = undefined
   }
 
+  /** Writes a value without a chunk of its own, if it can go into one frame now. */
+  private writeValue(payload: Payload): boolean {
+    const bytesMax = framedBytesMax(payload)
+    if (bytesMax > this.creditBytes || bytesMax > DATA_LIMITS.frameBodyBytesMax || !this.owner.isFree)
+      return false
+    const bytes = this.owner.writeValue(payload, bytesMax)
+    this.creditBytes -= bytes
+    this.unreadBytes += bytes
+    return true
+  }
+
   /** Stops sending and closes the source iterator. */
   stop(): void {
     const { source } = this
@@ -121,26 +135,38 @@ export class OutgoingHalf {
   private async pull(source: AsyncIterator<Payload>): Promise<void> {
     this.isPulling = true
     this.chunk = undefined
+    const steps = VALUE_STEPS.get(source)
     for (;;) {
       const pause = this.pace?.pause()
       if (pause !== undefined) {
         await pause
         if (this.source !== source) break
       }
-      let result: IteratorResult<Payload> | undefined
+      let result: IteratorResult<unknown> | undefined
+      let payload: Payload | undefined
       try {
-        result = await source.next()
+        if (steps === undefined) result = await source.next()
+        else {
+          result = await steps.next()
+          const encoded = steps.encode(result)
+          payload = encoded instanceof Promise ? await encoded : encoded
+        }
       } catch (error) {
         return this.onFailed(source, error)
       }
       if (this.source !== source) break
-      const value = typeof result?.value === 'string' ? Buffer.from(result.value) : result?.value
-      if (result?.done === true) {
+      if (steps === undefined ? result?.done === true : payload === undefined) {
         this.isPulling = false
         this.source = undefined
-        return this.owner.onSourceEnd(result.value)
+        return this.owner.onSourceEnd(steps === undefined ? result.value : undefined)
       }
       if (this.isUnwanted) return this.stop()
+      if (payload !== undefined && this.writeValue(payload)) {
+        if (this.creditBytes > 0 && this.owner.isFree) continue
+        break
+      }
+      const given = payload === undefined ? result?.value : chunkOf(payload)
+      const value = typeof given === 'string' ? Buffer.from(given) : given
       if (!isBytes(value)) {
         this.isPulling = false
         return this.owner.onSourceFailed(notBytes(value, 'the stream was reset because a chunk', PAYLOAD))

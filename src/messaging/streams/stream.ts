@@ -52,6 +52,7 @@ export interface StreamHost {
   handlerFailed(error: unknown, context: InboundContext): void
   readonly meter: CallMeter
   writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void
+  writeValue(stream: Stream, payload: Payload, bytesMax: number): number
   grant(stream: Stream, bytes: number, hasWaited: boolean): void
   writeEnd(stream: Stream): void
   /** Returns the last credit, and tells the opener to close its source. */
@@ -157,6 +158,10 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
 
   write(bytes: Uint8Array, from: number, to: number): void {
     this.table.writeData(this, bytes, from, to)
+  }
+
+  writeValue(payload: Payload, bytesMax: number): number {
+    return this.table.writeValue(this, payload, bytesMax)
   }
 
   onSourceEnd(): void {

@@ -27,6 +27,7 @@ import {
   type StreamHost,
 } from './stream.js'
 import { StreamHandle } from './stream-handle.js'
+import { writeFramed } from './value-writing.js'
 import { Windows } from './windows.js'
 
 const NO_BYTES = new Uint8Array(0)
@@ -319,16 +320,28 @@ export class StreamTable implements StreamHost {
     this.link.endpoint.handlerFailed(error, context)
   }
 
-  writeData(stream: StreamName, bytes: Uint8Array, from: number, to: number): void {
+  writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void {
+    if (this.link.association.ended !== undefined) return
     const { lane } = this
-    const { outbox } = lane
-    const flags = stream.isOpener ? DataFlag.fromOpener : 0
-    const body = to - from === bytes.length ? bytes : bytes.subarray(from, to)
-    // Merge consecutive small chunks into one frame.
-    if (outbox.extend(DataKind.streamData, flags, stream.id, body, JOINED_BYTES)) this.link.queued(lane)
-    else this.write(stream, DataKind.streamData, body)
-    this.roundBytes += to - from
-    this.roundEnd = outbox.endPosition
+    const at = openData(lane, stream, to - from)
+    lane.outbox.segmentBytes().set(to - from === bytes.length ? bytes : bytes.subarray(from, to), at)
+    this.closeData(lane, to - from)
+  }
+
+  writeValue(stream: Stream, payload: Payload, bytesMax: number): number {
+    if (this.link.association.ended !== undefined) return bytesMax
+    const { lane } = this
+    const at = openData(lane, stream, bytesMax)
+    const bytes = writeFramed(lane.outbox.segmentBytes(), at, payload, bytesMax)
+    this.closeData(lane, bytes)
+    return bytes
+  }
+
+  private closeData(lane: Lane<Topic>, bytes: number): void {
+    lane.outbox.extend(bytes)
+    this.link.queued(lane)
+    this.roundBytes += bytes
+    this.roundEnd = lane.outbox.endPosition
   }
 
   writeEnd(stream: StreamName): void {
@@ -497,6 +510,11 @@ export class StreamTable implements StreamHost {
       { retryable: true },
     )
   }
+}
+
+/** Consecutive small chunks and values share a frame. */
+function openData({ outbox }: Lane<Topic>, { id, isOpener }: Stream, bytesMax: number): number {
+  return outbox.openData(DataKind.streamData, isOpener ? DataFlag.fromOpener : 0, id, bytesMax, JOINED_BYTES)
 }
 
 /** skein's own streams have their own retries, and wait for `unreachableTimeoutMs`. */

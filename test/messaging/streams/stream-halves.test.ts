@@ -92,6 +92,7 @@ describe('the sending half', () => {
       onSourceFailed: vi.fn(),
       onSourceClosing: (closed: Promise<unknown>): void =>
         void closed.catch((error) => owner.onSourceFailed(error)),
+      writeValue: vi.fn(),
       write: vi.fn((_: Uint8Array, at: number, to: number) => {
         written.push(to - at)
       }),

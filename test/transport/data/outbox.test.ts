@@ -135,30 +135,31 @@ describe('an outbox', () => {
   it('extends its last frame only for the same stream, with room, and behind another unsent frame', () => {
     const outbox = makeOutbox()
     const socket = new Taker()
-    const add = (correlation: number, size: number) =>
-      outbox.extend(DataKind.streamData, 1, correlation, body(size, 9), 10)
-    const start = () => outbox.append(DataKind.streamData, 1, 0, 7, body(5, 1))
-    expect(add(7, 3)).toBe(false)
-    start()
-    expect(add(7, 3)).toBe(false)
-    start()
-    expect([add(7, 3), add(8, 1), add(7, 3), add(7, 2)]).toEqual([true, false, false, true])
-    expect([outbox.frames, outbox.unsentBytes]).toEqual([2, 2 * DATA_OVERHEAD_BYTES + 15])
-    socket.takes = () => DATA_OVERHEAD_BYTES + 6
+    /** Returns whether the bytes have joined the last frame. */
+    const add = (correlation: number, size: number, sizeMax = size) => {
+      const { frames } = outbox
+      const at = outbox.openData(DataKind.streamData, 1, correlation, sizeMax, 10)
+      outbox.segmentBytes().set(body(size, 9), at)
+      outbox.extend(size)
+      return outbox.frames === frames
+    }
+    expect([add(7, 5), add(7, 5), add(7, 3, 5), add(7, 2)]).toEqual([false, false, true, true])
+    expect([add(7, 1), add(8, 1)]).toEqual([false, false])
+    expect([outbox.frames, outbox.unsentBytes]).toEqual([4, 4 * DATA_OVERHEAD_BYTES + 17])
+    socket.takes = () => 3 * DATA_OVERHEAD_BYTES + 17
     outbox.flush(socket, true)
-    expect(add(7, 0)).toBe(false)
+    expect(add(8, 1)).toBe(false)
     // A frame that may have arrived must not change, even after a reconnect.
     outbox.unsend()
-    expect(add(7, 0)).toBe(false)
+    expect(add(8, 1)).toBe(false)
     socket.takes = (count) => count
     socket.taken = new Uint8Array(0)
     outbox.flush(socket, true)
-    expect(parse(socket.taken).map((frame) => [frame.sequence, [...frame.body]])).toEqual([
-      [1, [...body(5, 1)]],
-      [2, [...body(5, 1), ...body(3, 9), ...body(2, 9)]],
-    ])
-    outbox.acknowledge(outbox.endPosition, 2, true)
-    expect(add(7, 0)).toBe(false)
+    const bodies = parse(socket.taken).map((frame) => [...frame.body])
+    expect(bodies.map(({ length }) => length)).toEqual([5, 10, 1, 1, 1, 1])
+    expect(bodies[1]).toEqual([...body(5, 9), ...body(3, 9), ...body(2, 9)])
+    outbox.acknowledge(outbox.endPosition, 6, true)
+    expect(add(8, 1)).toBe(false)
   })
 
   it('counts what is queued, written and acknowledged', () => {
