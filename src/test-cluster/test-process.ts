@@ -85,6 +85,13 @@ export class TestProcess {
     this.#network.resume(this.machine.address)
   }
 
+  /** A blocked event loop runs no timers. */
+  setLoopBlocked(isBlocked: boolean): void {
+    if (this.hasEnded) return
+    if (isBlocked) this.#clock.pause()
+    else if (!this.#network.isPaused(this.machine.address)) this.#clock.resume()
+  }
+
   dateAdvanced(): void {
     this.#clock.dateAdvanced()
   }

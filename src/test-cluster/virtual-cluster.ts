@@ -1,6 +1,6 @@
 /** Implements `TestCluster`: manages simulated machines and processes, and injects faults. */
 import { seededSources } from '../cluster/lifecycle/sources.js'
-import type { Address } from '../core/model/address.js'
+import { type Address, sameAddress } from '../core/model/address.js'
 import { CORE_LIMITS } from '../core/model/limits.js'
 import { SkeinError } from '../errors.js'
 import type { Cluster } from '../node/skein-node.js'
@@ -35,6 +35,14 @@ export class VirtualCluster implements TestCluster {
   constructor(plan: TestPlan) {
     this.#plan = plan
     this.network = testNetwork({ ...plan.network, clock: this.#time })
+    for (const name of ['blockLoop', 'unblockLoop'] as const) {
+      const inject = this.network[name].bind(this.network)
+      this.network[name] = (address) => {
+        for (const process of this.#processes)
+          if (sameAddress(process.machine.address, address)) process.setLoopBlocked(name === 'blockLoop')
+        inject(address)
+      }
+    }
     const { startDateMs } = plan
     const elapsedMs = () => this.nowMs + this.#skippedMs
     const sources =
