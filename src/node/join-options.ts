@@ -46,10 +46,9 @@ export interface JoinOptions extends MemberOptions {
    */
   readonly arbiter?: Arbiter | undefined
   /**
-   * Fast failover: the units and locks of an unreachable member move as soon as its lease has ended, and it
-   * stays a member. This is the lease time, from 500 ms to 1 h; it is raised to twice the detection time.
-   * Set it on all nodes. Default: work moves only
-   * after the member is downed, and the lease time is `stableAfterMs`.
+   * The lease time, from 500 ms to 1 h; it is raised to twice the detection time. The units and locks of an
+   * unreachable member move when its lease has ended, so a longer outage aborts them. Set it on all nodes.
+   * Default: usually 4.6 s. With an `arbiter`, `manual()` or `node:net`, work moves only after downing.
    */
   readonly failoverAfterMs?: number | undefined
   /**

@@ -117,8 +117,7 @@ export interface Cluster extends TopicSource, Membership {
   /** Runs a job with a persistent, typed `state` on this node. Otherwise like the overload with `snapshot`. */
   host<State extends object>(name: string, options: StatefulHostOptions<State>): HostedUnit & UnitCalls
   /**
-   * Runs a named, persisted unit on this node, from its last snapshot if there is one. Without
-   * `failoverAfterMs`, the unit does not move while this node is merely unreachable. By default a backup
+   * Runs a named, persisted unit on this node, from its last snapshot if there is one. By default a backup
    * owner hands it back when this node returns. Throws `ERR_SKEIN_INVALID_OPTION` or `_CLOSED`.
    */
   host<State>(name: string, options: HostOptions<State>): HostedUnit & UnitCalls
@@ -281,6 +280,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       acceptOlderSnapshots,
       arbiter,
       failoverAfterMs,
+      hasHeartbeatsOnLoop: options.hasHeartbeatsOnLoop,
       messageBytesMax,
     })
     this.directory = this.#services.directory

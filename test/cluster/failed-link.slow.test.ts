@@ -180,7 +180,8 @@ describe('a relay', () => {
   })
 
   it('is not used for a slow or completely unreachable member', async () => {
-    const { a, b, load } = await start(5)
+    // With a short lease, an election would add its requests to the count.
+    const { a, b, load } = await start(5, { failoverAfterMs: 20_000 })
     const ask = (id: string) => a.request(b.self, 'work', id)
     await load(200, ask)
     test.network.blockLoop(b.self.address)

@@ -11,7 +11,7 @@ const SIGNALS = { kill: 'SIGKILL', silence: 'SIGSTOP' }
 /** By age. The second member is the standby, because all share one host. */
 const VICTIMS = { coordinator: 0, standby: 1, other: 4 }
 const MODES = {
-  defaults: { options: {}, lockMs: { kill: 2000, silence: 6000 } },
+  defaults: { options: {}, lockMs: { kill: 2000, silence: 6000 }, unitsMs: { kill: 5500, silence: 5500 } },
   fast: {
     options: { failoverAfterMs: 2500, heartbeat: { intervalMs: 250, acceptablePauseMs: 750 } },
     lockMs: { kill: 2000, silence: 6000 },

@@ -224,4 +224,6 @@ export interface ResolvedOptions
   readonly limitsForming: boolean
   /** True if the user set a heartbeat option that affects the failure detection timeout. */
   readonly isSilenceGiven: boolean
+  /** True if the event loop sends the heartbeats, as on `node:net`. */
+  readonly hasHeartbeatsOnLoop: boolean
 }

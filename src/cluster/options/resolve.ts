@@ -145,6 +145,7 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     compatibilityCheck: reader.optional('compatibilityCheck', oneOf(['enforce', 'warn']), 'enforce'),
     downing,
     transport,
+    hasHeartbeatsOnLoop: onLoop,
     unixSockets: reader.optional('unixSockets', flag, true),
     ...beats,
     dial,

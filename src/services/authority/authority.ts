@@ -24,7 +24,7 @@ import { AuthorityMachine } from './protocol/machine.js'
 import type { AuthoritySettings, VoterState } from './protocol/machine-io.js'
 import { countedVoters, isQuorum, type QuorumRule, quorumRuleOf } from './protocol/quorum.js'
 import { type AuthorityRecord, allVoters, compareRecords, type Stamp, stampOf } from './protocol/record.js'
-import { leaseTimeMs, stopSkewMs } from './protocol/timing.js'
+import { LONG_LEASE_MS, longLeaseMs, shortLeaseMs, stopSkewMs } from './protocol/timing.js'
 import { QuorumIndex } from './quorum-index.js'
 import { WaitNotice } from './wait-notice.js'
 
@@ -41,8 +41,10 @@ export interface AuthorityOptions {
   readonly mayForget: boolean
   readonly arbiter?: Arbiter | undefined
   readonly arbiterObserver?: ArbiterObserver | undefined
-  /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
+  /** The lease time that the user has chosen. */
   readonly failoverAfterMs?: number | undefined
+  /** The event loop sends the heartbeats, so other members take a blocked loop for a failure. */
+  readonly hasHeartbeatsOnLoop?: boolean | undefined
   /** After how long a silent member is suspected. */
   detectionMs(): number
   /** Called on the coordinator for each committed record. */
@@ -102,7 +104,13 @@ export class Authority {
         options.formerNodeIds,
         hasRecord,
       )
-    this.#index = new QuorumIndex(runtime, directory, this.#rule, () => this.#machine)
+    this.#index = new QuorumIndex(
+      runtime,
+      directory,
+      this.#rule,
+      () => this.#machine,
+      () => this.#longLeaseMs,
+    )
     // V2: the quorum must not depend on a leaver whose handover misses the deadline. So a leaver gives up its
     // vote after half of that time, or much sooner if the quorum is at risk.
     runtime.shutdown.add('stopTakingWork', (signal, timeoutMs) => {
@@ -140,10 +148,23 @@ export class Authority {
     return lease !== undefined && this.#options.runtime.clock.nowMs() < lease.untilMs
   }
 
-  /** The lease time that this node asks for as the coordinator. */
+  /** The lease time that this node asks for as the coordinator, unless R7 applies. */
   get leaseMs(): number {
+    const { runtime, detectionMs } = this.#options
+    if (!this.#hasShortLease) return this.#longLeaseMs
+    return Math.min(this.#longLeaseMs, shortLeaseMs(detectionMs(), runtime.cluster.state.members.length))
+  }
+
+  get #longLeaseMs(): number {
     const { downing, failoverAfterMs, detectionMs } = this.#options
-    return leaseTimeMs(failoverAfterMs ?? downing.stableAfterMs, detectionMs())
+    return longLeaseMs(failoverAfterMs ?? (downing.stableAfterMs || LONG_LEASE_MS), detectionMs())
+  }
+
+  /** R6. A strategy that never decides leaves the work to an operator, so a short lease would only add aborts. */
+  get #hasShortLease(): boolean {
+    const { downing, failoverAfterMs, arbiter, hasHeartbeatsOnLoop } = this.#options
+    if (failoverAfterMs !== undefined || arbiter !== undefined || hasHeartbeatsOnLoop) return false
+    return downing.stableAfterMs > 0 && downing.stableAfterMs <= LONG_LEASE_MS
   }
 
   /** The term of the last grant. Undefined once the lease is lost. */
@@ -356,11 +377,12 @@ export class Authority {
       rule: this.#rule,
       isDurable: this.#register !== undefined && arbiter === undefined,
       hasArbiter: arbiter !== undefined,
-      hasFastFailover: failoverAfterMs !== undefined,
+      hasFastFailover: failoverAfterMs !== undefined || this.#hasShortLease,
       lacksMemory: storage === undefined && !mayForget,
       diskPast: () => ({ awaits: this.#formerDisks?.awaited, formerNodeIds: formerNodeIds() }),
       formation: runtime.formation,
       leaseMs: () => this.leaseMs,
+      longLeaseMs: () => this.#longLeaseMs,
       isIndexBehind: () => storage?.fault !== undefined,
       termMin: () => this.#leaseUser?.termMin() ?? 0,
       isOwnCluster: (uid) => runtime.affiliationOf(uid) === 'member',

@@ -146,6 +146,8 @@ const status = openObject<Status>({
   isDiskBehind: flag,
   isIndexBehind: optional(flag),
   isRetiring: optional(flag),
+  quietMs: optional(count),
+  hasFastFailover: optional(flag),
 })
 
 /** A `dataDir` can be reused under another cluster name. Its state then does not apply. */

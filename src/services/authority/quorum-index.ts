@@ -39,6 +39,7 @@ export class QuorumIndex {
     private readonly directory: SyncedDirectory,
     private readonly rule: QuorumRule,
     private readonly voter: () => IndexVoter | undefined,
+    private readonly longLeaseMs: () => number,
   ) {
     runtime.cluster.handle(TOPIC, async (bytes, { from }) => {
       const request = decodeIndexRequest(bytes)
@@ -66,13 +67,13 @@ export class QuorumIndex {
     const digest = this.#digest()
     const inSync = new Map<Uid, string>()
     const read = async (uid: Uid): Promise<string | undefined> => {
-      let reply = await this.#ask(uid, record, { stamp, digest, acceptsUnstored: true })
+      let reply = await this.#ask(uid, { stamp, digest, acceptsUnstored: true })
       if (reply !== undefined && reply.entries === undefined && !reply.isUnstored)
         inSync.set(uid, reply.voterId)
       while (reply?.entries !== undefined) {
         if (!this.#merge(uid, reply.entries)) return undefined
         if (reply.entries.length < PAGE_ENTRIES) break
-        reply = await this.#ask(uid, record, { stamp, after: reply.entries.at(-1)?.[0] })
+        reply = await this.#ask(uid, { stamp, after: reply.entries.at(-1)?.[0] })
       }
       return reply?.voterId
     }
@@ -83,7 +84,7 @@ export class QuorumIndex {
     return this.#untilQuorum(target, async (uid) => {
       if (isUnchanged && inSync.has(uid)) return inSync.get(uid)
       for (let at = 0; ; at += PAGE_ENTRIES) {
-        const reply = await this.#ask(uid, record, { stamp, entries: all.slice(at, at + PAGE_ENTRIES) })
+        const reply = await this.#ask(uid, { stamp, entries: all.slice(at, at + PAGE_ENTRIES) })
         if (reply === undefined || at + PAGE_ENTRIES >= all.length) return reply?.voterId
       }
     })
@@ -119,10 +120,10 @@ export class QuorumIndex {
     })
   }
 
-  #ask(uid: Uid, { leaseMs }: AuthorityRecord, request: IndexRequest): Promise<IndexReply | undefined> {
+  #ask(uid: Uid, request: IndexRequest): Promise<IndexReply | undefined> {
     const { cluster } = this.runtime
     if (uid === cluster.self.uid) return this.#answer(uid, request)
-    const options = { timeoutMs: Math.ceil(leaseMs / 2) }
+    const options = { timeoutMs: Math.ceil(this.longLeaseMs() / 2) }
     return cluster.request({ uid }, TOPIC, encode(request), options).then(decodeIndexReply, () => undefined)
   }
 

@@ -26,11 +26,9 @@ it('has the bounds of membership', () => {
   expect(Object.fromEntries(written)).toEqual(SIZES)
 })
 
-it("the README's failover times are those of the guarantees", () => {
+it("the README's failover time is that of the guarantees", () => {
   const read = (path: string) => readFileSync(join(ROOT, path), 'utf8')
-  const row = /^\| The owner is silent.*\| (\d+ s) \| \d+ s \| (\d+ s) \|$/m
-  const [, byDefault, tuned] = row.exec(read('docs/guarantees.md'))!
-  expect(read('README.md')).toContain(
-    `[about ${byDefault}](docs/guarantees.md#failover-times), or ${tuned} when`,
-  )
+  const row = /^\| The owner is silent.*\| (\d+ s) \| \d+ s \|$/m
+  const [, byDefault] = row.exec(read('docs/guarantees.md'))!
+  expect(read('README.md')).toContain(`[within ${byDefault}](docs/guarantees.md#failover-times)`)
 })

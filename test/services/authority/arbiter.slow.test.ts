@@ -34,7 +34,7 @@ test('the majority takes over from a coordinator that is cut off but still reach
 
 test.each([
   ['leave', 0, 2000],
-  ['close', 5000, 9000],
+  ['close', 18_000, 23_000],
 ] as const)('after all nodes %s, the next cluster waits %i to %i ms', async (stop, leastMs, mostMs) => {
   await using run = await deploy(2, { downing: manual(), arbiter: memoryArbiter() })
   await run.test.advanceUntil(Promise.all(run.test.nodes.map((node) => node[stop]())))

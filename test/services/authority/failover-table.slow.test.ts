@@ -17,12 +17,12 @@ const CALM_MS = 200_000
 const EXTRA_TIMEOUTS_MAX = 4
 
 const COLUMNS = [
-  { name: 'the defaults', options: { downing: keepMajority() }, killedMs: 21_000, silentMs: 24_000 },
+  { name: 'the defaults', options: { downing: keepMajority() }, killedMs: 5000, silentMs: 5000 },
   {
-    name: 'stableAfterMs 7000',
-    options: { downing: keepMajority({ stableAfterMs: 7000 }) },
-    killedMs: 8000,
-    silentMs: 11_000,
+    name: 'a long stableAfterMs',
+    options: { downing: keepMajority({ stableAfterMs: 21_000 }) },
+    killedMs: 22_000,
+    silentMs: 25_000,
   },
   {
     name: 'fast failover',

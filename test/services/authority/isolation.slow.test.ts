@@ -5,13 +5,16 @@ import { memoryArbiter } from '../../../src/subpaths/testing.js'
 import { DISKS, deploy } from './deployment.js'
 
 const downing = keepMajority({ stableAfterMs: 7000 })
+/** Work waits for downing, and for a long lease. */
+const PATIENT = { ...DISKS, downing: keepMajority({ stableAfterMs: 21_000 }) }
 const factsOf = (node: Cluster) => node.explain().authority
 const pendingOf = (node: Cluster) =>
   factsOf(node)?.pending?.map(({ reason, missing }) => `${reason} ${missing[0]?.nodeId}`)
 
 test('a removed member loses its vote at once, and its work moves only when its lease has ended', async () => {
-  await using run = await deploy(5, { ...DISKS, downing })
+  await using run = await deploy(5, PATIENT)
   const [a, b] = run.test.nodes
+  const cutAtMs = run.test.nowMs
   run.test.cut(a)
   await run.test.advanceUntil(() => pendingOf(b)?.includes('downing node-0'))
   b.down(a.self)
@@ -20,7 +23,10 @@ test('a removed member loses its vote at once, and its work moves only when its 
   })
   expect([run.owners(), pendingOf(b)]).toEqual([['node-0'], ['lease node-0']])
   const remainingMs = factsOf(b)?.pending?.[0]?.remainingMs ?? 0
-  expect(Math.abs((await run.failoverMs(b)) - remainingMs)).toBeLessThan(300)
+  // The report counts from the revocation, so R5 can end the wait sooner, by the time of the detection.
+  const failoverMs = await run.failoverMs(b)
+  expect(failoverMs).toBeLessThan(remainingMs + 300)
+  expect(run.test.nowMs - cutAtMs).toBeGreaterThan(19_000)
   expect(pendingOf(b)).toEqual([])
 })
 
@@ -96,7 +102,7 @@ test('the durable voters alone are a quorum after a power failure, even if they 
 })
 
 test.each([
-  ['a quorum', () => DISKS],
+  ['a quorum', () => PATIENT],
   ['an arbiter', () => ({ arbiter: memoryArbiter() })],
 ])('with %s, a new coordinator continues the wait for a dead holder', async (_, options) => {
   await using run = await deploy(5, options())
@@ -134,7 +140,7 @@ test('the oldest member stalls again and again, loses its role once, and delays 
 })
 
 test('a holder that returns in time keeps its work, and its next outage starts a new wait', async () => {
-  await using run = await deploy(3, DISKS)
+  await using run = await deploy(3, PATIENT)
   const [a, , c] = run.test.nodes
   const held = await run.lock(c)
   for (let outages = 0; outages < 3; outages++) {

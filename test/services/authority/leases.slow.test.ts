@@ -15,9 +15,9 @@ test('a cluster without units or locks sends no message for them', async () => {
 })
 
 test.each([
-  [{}, 20_000, 27_000],
-  [{ stableAfterMs: 7000 }, 7000, 12_000],
-  [{ stableAfterMs: 7000, downRemovalMarginMs: 7000 }, 7000, 12_000],
+  [{}, 3600, 5000],
+  [{ stableAfterMs: 7000, downRemovalMarginMs: 7000 }, 3600, 5000],
+  [{ stableAfterMs: 21_000 }, 21_000, 28_000],
 ])('with %j, a silent owner is replaced after %i to %i ms', async (times, leastMs, mostMs) => {
   await using run = await deploy(5, { ...DISKS, downing: keepMajority(times) })
   const [a, b] = run.test.nodes

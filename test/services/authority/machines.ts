@@ -12,7 +12,7 @@ import { aMember } from '../../support/members.js'
 export const LEASE_MS = 1000
 /** No time passes within one exchange, so a livelock would otherwise hang the test. */
 const INPUTS_MAX = 10_000
-const SETTINGS: Omit<AuthoritySettings, 'leaseMs'> = {
+const SETTINGS: Omit<AuthoritySettings, 'leaseMs' | 'longLeaseMs'> = {
   rule: MAJORITY,
   isDurable: true,
   hasArbiter: false,
@@ -55,7 +55,12 @@ export class Voters {
     this.machines = this.members.map(
       ({ nodeId }) =>
         new AuthorityMachine(
-          { ...SETTINGS, leaseMs: () => this.leaseMs, isIndexBehind: () => this.failing.has(nodeId) },
+          {
+            ...SETTINGS,
+            leaseMs: () => this.leaseMs,
+            longLeaseMs: () => this.leaseMs,
+            isIndexBehind: () => this.failing.has(nodeId),
+          },
           { id: nodeId, promisedTerm: stored?.term ?? 0, promisedTo: '', discarded: [], record: stored },
         ),
     )

@@ -110,7 +110,8 @@ class World {
       rule: MAJORITY,
       isDurable,
       hasArbiter: false,
-      hasFastFailover: this.seed % 2 === 0,
+      // In every fourth seed the members differ, as during an upgrade (R7).
+      hasFastFailover: this.seed % 2 === 0 && (this.seed % 4 === 0 || upNumber % 4 !== 0),
       isIndexBehind: () => this.hosts[index]?.diskFault !== undefined,
       lacksMemory: false,
       diskPast: () => ({}),
@@ -128,6 +129,7 @@ class World {
         isSeed: () => true,
       },
       leaseMs: () => LEASE_MS * (1 + ((upNumber + this.retunes) % 3) / 2),
+      longLeaseMs: () => 2 * LEASE_MS,
       termMin: () => 1,
       isOwnCluster: () => true,
     }

@@ -101,9 +101,9 @@ describe('a lock', () => {
     const { next, hasStopped } = await test.advanceUntil(wait)
     expect(hasStopped).toBe(true)
     expect(next.fence).toBeGreaterThan(other.fence)
-    // The lock moves when the lease of 7 s has ended. A silent coordinator must be detected first.
-    expect(test.nowMs - sinceMs).toBeLessThan(fault === 'crash' ? 8000 : 12_000)
-    expect(test.nowMs - sinceMs).toBeGreaterThan(6000)
+    // The lock moves when the lease of 4.6 s has ended, which was requested up to 0.92 s before the fault.
+    expect(test.nowMs - sinceMs).toBeLessThan(5000)
+    expect(test.nowMs - sinceMs).toBeGreaterThan(3600)
     expect(other.signal.aborted).toBe(false)
     expect(await test.advanceUntil(b.tryLock('other'))).toBeUndefined()
   })
@@ -117,12 +117,12 @@ describe('a lock', () => {
     test.pause(c)
     const sinceMs = test.nowMs
     const next = await take(test, d)
-    expect(test.nowMs - sinceMs).toBeGreaterThan(6000)
+    expect(test.nowMs - sinceMs).toBeGreaterThan(3600)
     expect(c.explain().authority?.hasLease).toBe(false)
     expect(next.fence).toBeGreaterThan(lock.fence)
     test.resume(c)
     await expect(test.advanceUntil(lock.ready())).rejects.toMatchObject(code('FENCED'))
-    await test.advanceUntil(next.release())
+    await test.advanceUntil(Promise.all([next.release(), lock.release()]))
     expect((await take(test, c)).fence).toBeGreaterThan(next.fence)
   })
 

@@ -21,10 +21,11 @@ test.each(['stalls', 'hears nothing'])(
 )
 
 test('a coordinator that hears nothing leaves its standby in the record', async () => {
-  await using run = await deploy(3)
+  // Without a copy, the grant would wait for this lease.
+  await using run = await deploy(3, { failoverAfterMs: 20_000 })
   const [a, b, c] = run.test.nodes
   await run.lock(a)
-  run.test.network.blockLoop(a.self.address)
+  run.test.cut([b, c], a, { oneWay: true })
   a.lock('unconfirmed').catch(() => {})
   await run.test.advanceUntil(() => c.explain().authority?.coordinator === b.self.uid)
   expect(await run.test.advanceUntil(c.lock('free'), { timeoutMs: 1000 })).toMatchObject({ name: 'free' })

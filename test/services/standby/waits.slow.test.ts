@@ -1,7 +1,7 @@
 /** Each node can tell which units and locks wait, for what and for how long. All times are virtual. */
 import { expect, test } from 'vitest'
 import { clusterFacts } from '../../../src/cli/operate/explain-lines.js'
-import type { Cluster } from '../../../src/index.js'
+import { type Cluster, keepMajority } from '../../../src/index.js'
 import { ClusterView } from '../../../src/operate/management/dashboard/view/cluster-view.js'
 import { findings } from '../../../src/operate/management/dashboard/view/findings.js'
 import { testCluster } from '../../support/test-cluster.js'
@@ -16,11 +16,13 @@ function problemsOn(node: Cluster): string[] {
   view.explain(node.explain(), 0)
   return findings(view).map(({ about, why, effects = [] }) => [about, why, ...effects].join('; '))
 }
+/** A wait must last long enough to be examined. */
+const LONG_LEASE = { downing: keepMajority({ stableAfterMs: 21_000 }) }
 const waitsOf = (node: Cluster) => node.explain().waits?.listed ?? []
 
 /** The oldest member runs the singleton `job`, and holds the lock `held`. */
 async function atWork() {
-  const cluster = await testCluster(5)
+  const cluster = await testCluster(5, LONG_LEASE)
   for (const node of cluster.nodes) node.singleton('job', () => {})
   await cluster.advanceUntil(cluster.nodes[0].lock('held'))
   await cluster.advance(2000)
@@ -123,7 +125,7 @@ test('contention is listed on the node of the caller, and is not shared', async 
 })
 
 test('many lost locks are counted, and those with callers come first', async () => {
-  await using cluster = await testCluster(3)
+  await using cluster = await testCluster(3, LONG_LEASE)
   const [, b, c] = cluster.nodes
   await cluster.advanceUntil(Promise.all(Array.from({ length: 150 }, (_, i) => c.lock(`row-${i}`))))
   cluster.crash(c)

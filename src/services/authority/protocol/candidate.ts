@@ -24,8 +24,8 @@ export interface Victory {
   readonly record: AuthorityRecord
   /** The record that it continues. Undefined: it starts a history. */
   readonly base?: AuthorityRecord | undefined
-  /** No earlier lease can still be valid. */
-  readonly haveLeasesExpired?: boolean
+  /** Every earlier lease was requested at least this long ago (R5). Infinite if all have expired. */
+  readonly quietMs?: number
 }
 
 export class Candidate {
@@ -118,9 +118,11 @@ export class Candidate {
   #continueHistory(context: Context, base: AuthorityRecord, answered: readonly AnsweredPeer[]) {
     const areEnough = (some: readonly AnsweredPeer[]) => isQuorum(context.settings.rule, base, idsOf(some))
     const promised = this.#collectPromises(context, answered, areEnough)
-    if (this.#proposedTerm !== undefined && areEnough(promised))
-      return continued(context, base, this.#proposedTerm)
-    return this.#reportWaitIfSlow(context, 'members', membersBesides(context, promised))
+    if (this.#proposedTerm === undefined || !areEnough(promised))
+      return this.#reportWaitIfSlow(context, 'members', membersBesides(context, promised))
+    // Safety (R5): after the request of any earlier lease, one of these has answered an `accept`.
+    const quietMs = Math.min(...promised.map(({ status }) => status.quietMs ?? 0))
+    return { ...continued(context, base, this.#proposedTerm), quietMs }
   }
 
   /** Asks for a term once enough members follow this node. Returns those that have promised it. */
@@ -180,7 +182,7 @@ export class Candidate {
     const expiresAtMs = changedAtMs + expiryMs(record.leaseMs)
     context.wakeAt(expiresAtMs)
     if (nowMs >= expiresAtMs || (record.voters.length === 0 && record.previous === undefined))
-      return { ...continued(context, record, term), haveLeasesExpired: true }
+      return { ...continued(context, record, term), quietMs: Number.POSITIVE_INFINITY }
     // Liveness: within one cluster, the side with a quorum takes over before its leases expire. It must then
     // wait for the earlier leases to end (A6).
     const followers = new Set(
@@ -229,7 +231,7 @@ export class Candidate {
 
   /** Answers that are merely on their way are no reason to report a wait. */
   #reportWaitIfSlow(context: Context, ...wait: Parameters<typeof waitFor>): undefined {
-    if (context.nowMs >= this.#sinceMs + 2 * renewalMs(context.leaseMs)) this.wait = waitFor(...wait)
+    if (context.nowMs >= this.#sinceMs + 2 * renewalMs(context.longLeaseMs)) this.wait = waitFor(...wait)
     return undefined
   }
 }

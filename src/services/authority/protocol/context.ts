@@ -14,7 +14,10 @@ export interface Context {
   readonly self: Member
   /** The node's clock without its pauses. Waits use it, so that a pause never shortens one. */
   readonly nowMs: number
+  /** The lease time that this node asks for (R6, R7). */
   readonly leaseMs: number
+  /** The lease time without R6. Waits for disks and reports follow it, because a short lease makes no disk faster. */
+  readonly longLeaseMs: number
   readonly retryMs: number
   /** V2: the cluster loses its quorum unless a change of voters ends before the leavers exit. */
   readonly isQuorumAtRisk: boolean

@@ -14,7 +14,13 @@ import { memoized } from '../../../core/model/memoized.js'
 import type { Member } from '../../../core/model/model.js'
 import type { Call } from './messages.js'
 import { type AuthorityRecord, isIsolating } from './record.js'
-import { overdueMs } from './timing.js'
+import { overdueMs, renewalMs } from './timing.js'
+
+interface Granted {
+  readonly uid: Uid
+  readonly atMs: number
+  readonly leaseMs: number
+}
 
 export class CoordinatorChoice {
   /** The members from which it chooses. */
@@ -22,20 +28,23 @@ export class CoordinatorChoice {
   #oldest: Uid | undefined
   #incumbent: { readonly uid: Uid; readonly untilMs: number } | undefined
   /**
-   * The last other member that has granted a lease, and when it is passed over unless it renews that lease.
+   * The last other member that has granted a lease. It is passed over unless it renews that lease.
    */
-  #grantor: { readonly uid: Uid; readonly fromMs: number; readonly untilMs: number } | undefined
+  #grantor: Granted | undefined
+  /** The members that have stood for election since that grant. */
+  readonly #candidates = new Set<Uid>()
 
   see(members: readonly Member[], declining?: ReadonlySet<Uid>): void {
     const willing = declining?.size ? members.filter(({ uid }) => !declining.has(uid)) : members
-    this.#members = oldestOf(willing) === undefined ? members : willing
-    this.#oldest = oldestOf(this.#members)?.uid
+    this.#members = lineOf(willing).length === 0 ? members : willing
+    this.#oldest = lineOf(this.#members)[0]?.uid
   }
 
   /**
    * `accepted`: the caller's record, if this node has accepted it. The caller keeps its role until `untilMs`.
    */
   called(from: Uid, call: Call, accepted: AuthorityRecord | undefined, untilMs: number): void {
+    if (call.type === 'prepare' && this.#grantor !== undefined) this.#candidates.add(from)
     if (call.type !== 'accept' || accepted === undefined) return
     // Liveness: members of another history, and those under the basic rules, follow only the oldest member.
     this.#incumbent = isIsolating(accepted) && call.losers.length === 0 ? { uid: from, untilMs } : undefined
@@ -46,14 +55,16 @@ export class CoordinatorChoice {
    * renewal from another member.
    */
   granted(from: Uid | undefined, leaseMs: number, nowMs: number): void {
-    this.#grantor =
-      from === undefined
-        ? undefined
-        : { uid: from, fromMs: nowMs + overdueMs(leaseMs), untilMs: nowMs + leaseMs }
+    this.#grantor = from === undefined ? undefined : { uid: from, atMs: nowMs, leaseMs }
+    this.#candidates.clear()
   }
 
-  get overdueAtMs(): number {
-    return this.#grantor?.fromMs ?? Number.POSITIVE_INFINITY
+  /** When R4 may next change the choice. */
+  nextTurnAtMs(nowMs: number): number {
+    const grantor = this.#grantor
+    if (grantor === undefined || nowMs >= grantor.atMs + grantor.leaseMs) return Number.POSITIVE_INFINITY
+    const turns = Math.max(0, turnOf(grantor, nowMs) + 1)
+    return grantor.atMs + overdueMs(grantor.leaseMs) + turns * renewalMs(grantor.leaseMs)
   }
 
   /**
@@ -62,20 +73,35 @@ export class CoordinatorChoice {
   choose(nowMs: number): Uid | undefined {
     const { uid = '', untilMs = nowMs } = this.#incumbent ?? {}
     const grantor = this.#grantor
-    if (grantor?.uid === uid && nowMs >= grantor.fromMs && nowMs < grantor.untilMs)
-      return oldestOf(this.#members.filter((member) => member.uid !== uid))?.uid ?? this.#oldest
+    if (grantor?.uid === uid && turnOf(grantor, nowMs) >= 0 && nowMs < grantor.atMs + grantor.leaseMs)
+      return this.#successorOf(uid, turnOf(grantor, nowMs)) ?? this.#oldest
     const incumbent = nowMs < untilMs ? memberByUid(this.#members, uid) : undefined
     return incumbent?.status === 'up' && incumbent.reachability === 'reachable' ? uid : this.#oldest
   }
+
+  /**
+   * R4: the oldest other member that stands for election. Liveness: the next in line may have failed
+   * together with the coordinator, and detection would come too late. So each silent turn tries another member.
+   */
+  #successorOf(overdue: Uid, turn: number): Uid | undefined {
+    const line = lineOf(this.#members).filter(({ uid }) => uid !== overdue)
+    const rank = [0, 1, Math.ceil(line.length / 2)][turn] ?? line.length
+    const tried = line.slice(0, rank + 1)
+    return (tried.find(({ uid }) => this.#candidates.has(uid)) ?? tried.at(-1))?.uid
+  }
 }
 
-/** The oldest member that is reachable and not stalled. A leaver serves only if no member stays. */
-const oldestOf = memoized((members: readonly Member[]): Member | undefined => {
-  let best: Member | undefined
-  for (const member of members) {
-    if (member.upNumber === 0 || member.status === 'down' || member.reachability !== 'reachable') continue
-    const order = Number(best?.status === 'up') - Number(member.status === 'up')
-    if (best === undefined || (order || member.upNumber - best.upNumber) < 0) best = member
-  }
-  return best
-})
+/** R4: the number of whole renewal intervals since a renewal became overdue. Negative before that. */
+function turnOf({ atMs, leaseMs }: Granted, nowMs: number): number {
+  return Math.floor((nowMs - atMs - overdueMs(leaseMs)) / renewalMs(leaseMs))
+}
+
+/** The members that are reachable and not stalled, oldest first. A leaver serves only if no member stays. */
+const lineOf = memoized((members: readonly Member[]): readonly Member[] =>
+  members
+    .filter(
+      ({ upNumber, status, reachability }) =>
+        upNumber > 0 && status !== 'down' && reachability === 'reachable',
+    )
+    .sort((a, b) => Number(b.status === 'up') - Number(a.status === 'up') || a.upNumber - b.upNumber),
+)

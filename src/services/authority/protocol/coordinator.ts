@@ -2,7 +2,7 @@
  * The elected coordinator of one term: it commits records and grants leases (A3, A5). It sends its record to
  * all members in numbered rounds, and their answers are both votes and lease requests. `NextRecord` decides
  * what it writes, and `LeaseGrants` which members get a lease. Its term ends if it sees a higher one, loses
- * its quorum, or is not confirmed for one lease time. Rule numbers refer to docs/internals/rules.md.
+ * its quorum, or is not confirmed for one long lease. Rule numbers refer to docs/internals/rules.md.
  */
 import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import type { ArbiterLink } from './arbiter-link.js'
@@ -62,14 +62,14 @@ export class Coordinator {
   #wantedLeaseMs: number
 
   constructor(
-    { peers, nowMs, leaseMs }: Context,
+    { peers, nowMs, leaseMs, longLeaseMs }: Context,
     private readonly victory: Victory,
   ) {
     this.#record = victory.record
     this.#bases = victory.base === undefined ? [] : [victory.base]
     this.#firstRound = this.#recordRound = ++peers.round
     this.#roundAtMs = nowMs
-    this.#confirmedUntilMs = nowMs + leaseMs
+    this.#confirmedUntilMs = nowMs + longLeaseMs
     this.#wantedLeaseMs = leaseMs
     const others = this.#otherHistories(peers.recordsInReach())
     this.#losers = others.map(({ history }) => history.id)
@@ -161,8 +161,8 @@ export class Coordinator {
     const record = this.#record
     if (this.committed === record || !this.#isAccepted(context, answered)) return
     this.committed = record
-    // A6: every lease of an earlier term was requested before now.
-    const waitMs = this.victory.haveLeasesExpired === true ? 0 : expiryMs(record.leaseMs)
+    // A6, R5: every lease of an earlier term was requested at least `quietMs` before now.
+    const waitMs = Math.max(0, expiryMs(record.leaseMs) - (this.victory.quietMs ?? 0))
     this.#grants ??= new LeaseGrants(context.nowMs + waitMs, context.revocationTimes)
     this.#grants.setRecords(record, record)
     this.#next.committed(record)
@@ -193,7 +193,7 @@ export class Coordinator {
         ? arbiter.writtenRound >= round
         : isQuorum(settings.rule, this.#record, idsOf(peers.answeredSince(round)))
       if (!isConfirmed) return
-      this.#confirmedUntilMs = Math.max(this.#confirmedUntilMs, nowMs + this.#leaseMs)
+      this.#confirmedUntilMs = Math.max(this.#confirmedUntilMs, nowMs + context.longLeaseMs)
       grants.grant(context, this.#record, this.#leaseMs)
     }
     const isDue = nowMs >= this.#roundAtMs + renewalMs(this.#leaseMs)

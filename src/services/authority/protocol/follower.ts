@@ -11,6 +11,7 @@ import type { AuthoritySettings, Emit } from './machine-io.js'
 import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
 import { type AuthorityRecord, allVoters, compareRecords, holdersOf, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
+import { renewalMs } from './timing.js'
 
 export class Follower {
   readonly lease: HeldLease
@@ -31,12 +32,14 @@ export class Follower {
   #isForced = false
   #isRetiring = false
   #hasSeenCommit = false
+  /** R5: when it last answered an `accept`. Safety: an earlier incarnation may have done so until the first answer. */
+  #quietSinceMs: number | undefined
   /** Calls whose answers wait for the disk (A2). */
   #unansweredCalls: {
     readonly from: Uid
     readonly ticket: number
     readonly call: Call
-    readonly atMs: number
+    readonly dueMs: number
   }[] = []
 
   constructor(
@@ -90,7 +93,9 @@ export class Follower {
    * this member has accepted the caller's record.
    */
   called(from: Uid, call: Call, ticket: number, mayVote: boolean, nowMs: number): boolean {
-    this.#unansweredCalls.push({ from, ticket, call, atMs: nowMs })
+    // Leases depend on the answers to an elected coordinator. Any other caller needs the votes on disk.
+    const leaseMs = isFromElected(call) ? this.settings.leaseMs() : this.settings.longLeaseMs()
+    this.#unansweredCalls.push({ from, ticket, call, dueMs: nowMs + renewalMs(leaseMs) })
     if (from === this.follows) this.hasNews = false
     if (!mayVote) return false
     if (call.type === 'prepare') {
@@ -106,16 +111,21 @@ export class Follower {
     if (grant.history === this.acceptor.record?.history.id) this.lease.receive(grant, nowMs)
   }
 
-  /** Answers once the disk has written. After `diskWaitMs` it answers with the votes that are stored. */
-  answer(nowMs: number, diskWaitMs: number): void {
-    const first = this.#unansweredCalls[0]
-    if (first === undefined || (this.acceptor.isWriting && nowMs < first.atMs + diskWaitMs)) return
+  /**
+   * Answers once the disk has written. If a call is due before that, it answers with the votes that are stored.
+   * `runningMs` is the clock without the pauses of this process.
+   */
+  answer(nowMs: number, runningMs: number): void {
+    if (!this.#unansweredCalls.some(({ dueMs }) => !this.acceptor.isWriting || nowMs >= dueMs)) return
     const calls = this.#unansweredCalls.splice(0)
+    if (this.#quietSinceMs === undefined || calls.some(({ call }) => call.type === 'accept'))
+      this.#quietSinceMs = runningMs
+    const quietMs = Math.max(0, Math.floor(runningMs - this.#quietSinceMs))
     const { record } = this.acceptor.votes
     // A caller that has named this record or a later one has it, also if its earlier calls name an older one.
     const informed = new Set(calls.filter(({ call }) => !callerLacks(call, record)).map(({ from }) => from))
     for (const { from, ticket, call } of calls)
-      this.emit({ type: 'reply', ticket, status: this.#statusFor(call, !informed.has(from), nowMs) })
+      this.emit({ type: 'reply', ticket, status: this.#statusFor(call, !informed.has(from), nowMs, quietMs) })
   }
 
   #onPrepare(from: Uid, call: Prepare): void {
@@ -131,7 +141,7 @@ export class Follower {
     const { lease } = this
     if (lease.grant !== undefined && lease.grant.history !== call.stamp.history) lease.lose('superseded')
     this.stuck = call.stuck
-    if (call.isCommitted || call.stamp.version > 0) this.elected = from
+    if (isFromElected(call)) this.elected = from
     if (!call.isCommitted) return
     this.wait = undefined
     this.#isForced = false
@@ -139,7 +149,7 @@ export class Follower {
     if (lease.isReleased) this.isDismissed ||= call.isShutDown || !this.isListed
   }
 
-  #statusFor({ round }: Call, includesRecord: boolean, nowMs: number): Status {
+  #statusFor({ round }: Call, includesRecord: boolean, nowMs: number, quietMs: number): Status {
     const { settings, acceptor } = this
     const { id, promisedTerm, promisedTo, record, discarded } = acceptor.votes
     // A forced cluster formation overrides only the quorum that was missing at that time.
@@ -164,8 +174,14 @@ export class Follower {
       ...AUTHORITY_EXTRAS,
       isIndexBehind: settings.isIndexBehind() || acceptor.hasWriteFailed || undefined,
       isRetiring: this.#isRetiring || undefined,
+      quietMs: quietMs || undefined,
+      hasFastFailover: settings.hasFastFailover || undefined,
     }
   }
+}
+
+function isFromElected(call: Call): boolean {
+  return call.type === 'accept' && (call.isCommitted || call.stamp.version > 0)
 }
 
 function callerLacks({ stamp }: Call, record: AuthorityRecord | undefined): boolean {

@@ -88,9 +88,9 @@ export function reasonToStart(
   }
   // Safety (D6): a durable voter can return with newer state, so only the user may give it up.
   const areLost = missing.every((voter) => !voter.isDurable && isGone(voter))
-  return areLost && waitedMs >= expiryMs(record.leaseMs) && hasMemory(context, peers)
-    ? 'lostVoters'
-    : undefined
+  // Safety: the lost voters may have raised the lease time in a later record (R7).
+  const leaseMs = Math.max(record.leaseMs, context.longLeaseMs)
+  return areLost && waitedMs >= expiryMs(leaseMs) && hasMemory(context, peers) ? 'lostVoters' : undefined
 }
 
 /**

@@ -9,9 +9,15 @@ import type { AuthorityRecord, Revocation, Voter } from './record.js'
 import type { RevocationTimes } from './revocations.js'
 import { expiryMs } from './timing.js'
 
+/** When a member sent a request, on its own clock, and when that arrived. */
+interface Request {
+  readonly requestedAtMs: number
+  readonly arrivedAtMs: number
+}
+
 export class LeaseGrants {
   /** Requests that arrived before `round` began. A quorum that answers that round confirms them all. */
-  #batch: { readonly round: number; readonly requests: ReadonlyMap<Uid, number> } | undefined
+  #batch: { readonly round: number; readonly requests: ReadonlyMap<Uid, Request> } | undefined
   readonly #granted = new Map<Uid, { readonly requestedAtMs: number; readonly expiresAtMs: number }>()
   #holders: ReadonlyMap<Uid, Voter> = new Map()
   #revocations: ReadonlyMap<Uid, Revocation> = new Map()
@@ -46,7 +52,7 @@ export class LeaseGrants {
   }
 
   /**
-   * When the lease has surely ended: one `expiryMs` after its last possible grant (A6), or after this node
+   * When the lease has surely ended: one `expiryMs` after its last granted request arrived (A6), or after this node
    * accepted its revocation (R2), whichever is earlier.
    */
   expiresAtMs(uid: Uid): number {
@@ -76,10 +82,10 @@ export class LeaseGrants {
 
   /** Takes the requests that have not been served yet, and starts the round that confirms them. */
   open({ peers }: Context, followers: readonly AnsweredPeer[]): void {
-    const requests = new Map<Uid, number>()
-    for (const { member, status } of followers)
+    const requests = new Map<Uid, Request>()
+    for (const { member, status, answeredAtMs } of followers)
       if (!status.isReleased && status.sentAtMs !== this.#granted.get(member.uid)?.requestedAtMs)
-        requests.set(member.uid, status.sentAtMs)
+        requests.set(member.uid, { requestedAtMs: status.sentAtMs, arrivedAtMs: answeredAtMs })
     this.#batch = { round: ++peers.round, requests }
   }
 
@@ -90,12 +96,12 @@ export class LeaseGrants {
     for (const [grantedMs, endMs] of this.#endByLeaseMs)
       if (nowMs >= endMs) this.#endByLeaseMs.delete(grantedMs)
     this.#endByLeaseMs.set(leaseMs, nowMs + expiryMs(leaseMs))
-    for (const [to, requestedAtMs] of requests) {
+    for (const [to, { requestedAtMs, arrivedAtMs }] of requests) {
       const since = this.#holders.get(to)?.since
       if (since === undefined) continue
       this.#granted.set(to, {
         requestedAtMs,
-        expiresAtMs: Math.max(this.#lastGrantEndsAtMs(to), nowMs + expiryMs(leaseMs)),
+        expiresAtMs: Math.max(this.#lastGrantEndsAtMs(to), arrivedAtMs + expiryMs(leaseMs)),
       })
       const message = { type: 'grant', history: history.id, term, since, requestedAtMs, leaseMs } as const
       emit({ type: 'send', to, message })

@@ -25,6 +25,8 @@ export interface AuthoritySettings {
   /** U1: what this node's disk adds to its status while it has no record. */
   diskPast(): Pick<Status, 'awaits' | 'formerNodeIds'>
   leaseMs(): number
+  /** The lease time without R6. */
+  longLeaseMs(): number
   /** True if the disk has refused the last write to the index. */
   isIndexBehind(): boolean
   /** The lowest term for a new election: it follows the date, and is above all known fencing tokens. */

@@ -15,7 +15,7 @@ import { CoordinatorChoice } from './coordinator-choice.js'
 import { Follower } from './follower.js'
 import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterState } from './machine-io.js'
 import { type Grant, type Message, waitFor } from './messages.js'
-import { Peers } from './peers.js'
+import { lacksFastFailover, Peers } from './peers.js'
 import { type Pending, PendingWaits } from './pending.js'
 import { quorumNeedsLeavers } from './reconfiguration.js'
 import type { AuthorityRecord } from './record.js'
@@ -43,6 +43,8 @@ export class AuthorityMachine {
   /** The last term that this node has won. It never stands for that term again. */
   #usedTerm = 0
   #waitsSinceMs: number | undefined
+  /** Since when the record has had fewer than three voters. */
+  #fewVotersSinceMs: number | undefined
   #wakeSentAtMs = Number.NEGATIVE_INFINITY
   #lastStepAtMs = Number.NEGATIVE_INFINITY
   #deadlineMs = Number.POSITIVE_INFINITY
@@ -147,11 +149,19 @@ export class AuthorityMachine {
     const pastDeadlineMs = nowMs - this.#deadlineMs
     const wasPaused = pastDeadlineMs > renewalMs(this.#leaseMs)
     if (wasPaused) this.#pausedMs += pastDeadlineMs
-    if (wasPaused && this.#lastStepAtMs < lease.untilMs) {
+    if (wasPaused && this.#lastStepAtMs < lease.untilMs + this.#toleranceMs) {
       lease.awaitRenewal(nowMs)
       this.follower.hasNews = true
     }
     this.#lastStepAtMs = nowMs
+  }
+
+  /** R6: a series of pauses aborts no work that the long lease would keep, unless this node may be cut off. */
+  get #toleranceMs(): number {
+    const mayBeCutOff = this.#view?.members.some(({ reachability }) => reachability === 'unreachable')
+    return mayBeCutOff
+      ? 0
+      : Math.max(0, this.#settings.longLeaseMs() - (this.follower.lease.grant?.leaseMs ?? 0))
   }
 
   #handleInput(input: AuthorityInput, nowMs: number): void {
@@ -162,7 +172,7 @@ export class AuthorityMachine {
       case 'message':
         return this.#receive(input.from, input.message, input.ticket, nowMs)
       case 'status':
-        return this.#peers.receive(input.from, input.status)
+        return this.#peers.receive(input.from, input.status, nowMs - this.#pausedMs)
       case 'unsupported':
         return this.#noteWithoutLeases(input.from)
       case 'stored':
@@ -263,12 +273,14 @@ export class AuthorityMachine {
       nowMs + renewalMs(this.#leaseMs),
       follower.lease.abortAtMs ?? Number.MAX_VALUE,
     )
+    const hasFewVoters = this.record !== undefined && this.record.voters.length < 3
+    this.#fewVotersSinceMs = hasFewVoters ? (this.#fewVotersSinceMs ?? context.nowMs) : undefined
     this.#revocationTimes.note(this.record, context.nowMs)
     this.#chooseCoordinator(nowMs)
-    context.wakeAt(this.#choice.overdueAtMs)
+    context.wakeAt(this.#choice.nextTurnAtMs(context.nowMs))
     if (follower.mayRetire && context.isQuorumAtRisk) follower.retire()
     this.#acceptor.flush()
-    follower.answer(nowMs, renewalMs(this.#leaseMs))
+    follower.answer(nowMs, context.nowMs)
     // Speed: this node has answered its own call, so another step follows at once.
     if (this.#inputs.length > 0) return
     if (follower.wait !== undefined) this.#waitsSinceMs ??= context.nowMs
@@ -315,9 +327,20 @@ export class AuthorityMachine {
     context.wakeAt(this.#wakeSentAtMs + context.retryMs)
   }
 
+  /**
+   * R7. With fewer than three voters, one blocked event loop can stop all renewals. That counts only if it began
+   * before `settledMs`, because a cluster that starts or restarts a member would keep the long leases for their time.
+   */
+  #needsLongLease(settledMs: number): boolean {
+    return (this.#fewVotersSinceMs ?? settledMs) < settledMs || this.#peers.all.some(lacksFastFailover)
+  }
+
   #contextOf({ self, members }: View, clockMs: number): Context {
     const nowMs = clockMs - this.#pausedMs
     const isQuorumAtRisk = () => this.#isQuorumAtRisk
+    const longLeaseMs = this.#settings.longLeaseMs()
+    const wantedLeaseMs = () => (this.#needsLongLease(nowMs - longLeaseMs) ? longLeaseMs : this.#leaseMs)
+    let leaseMs: number | undefined
     return {
       settings: this.#settings,
       emit: this.#emit,
@@ -326,8 +349,12 @@ export class AuthorityMachine {
       revocationTimes: this.#revocationTimes,
       self,
       nowMs,
-      leaseMs: this.#leaseMs,
-      // Speed: this visits all voters, and only the coordinator and leavers need it.
+      longLeaseMs,
+      // Speed: these two visit all members, and only the coordinator and leavers need them.
+      get leaseMs() {
+        leaseMs ??= wantedLeaseMs()
+        return leaseMs
+      },
       get isQuorumAtRisk() {
         return isQuorumAtRisk()
       },

@@ -131,4 +131,8 @@ export interface Status {
   readonly isIndexBehind?: boolean | undefined
   /** It is leaving, and gives up its vote although it still works (V2). */
   readonly isRetiring?: boolean | undefined
+  /** R5: it has answered no `accept` for at least this long. */
+  readonly quietMs?: number | undefined
+  /** R7: it follows R4, and accepts that its work moves while it is only unreachable. */
+  readonly hasFastFailover?: boolean | undefined
 }

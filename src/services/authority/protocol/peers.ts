@@ -12,6 +12,8 @@ export interface Peer {
   member: Member
   /** Its latest answer. */
   status: Status | undefined
+  /** When that answer arrived. */
+  answeredAtMs: number
   sentRound: number
   sentAtMs: number
   /** It is to be called at once, although it may have answered this round. */
@@ -69,6 +71,7 @@ export class Peers {
     this.#all = this.#members.map((member) => {
       const peer = this.#byUid.get(member.uid) ?? {
         status: undefined,
+        answeredAtMs: 0,
         sentRound: 0,
         sentAtMs: 0,
         isDue: true,
@@ -81,7 +84,7 @@ export class Peers {
     return this.#all
   }
 
-  receive(from: Uid, status: Status): void {
+  receive(from: Uid, status: Status, nowMs: number): void {
     const peer = this.get(from)
     if (peer === undefined) return
     const last = peer.status
@@ -91,6 +94,7 @@ export class Peers {
     if (record !== undefined) this.learn(record)
     // Speed: a copy that adds a field would get a hidden class of its own, and slow every later visit.
     peer.status = status.record === undefined ? status : { ...status, record: undefined }
+    peer.answeredAtMs = nowMs
     peer.isOutdated = !isInReach(peer)
     // A candidate's first call lacks the record, which this member may need.
     if (last === undefined) peer.isDue = true
@@ -153,6 +157,11 @@ export class Peers {
 
 export function idsOf(peers: readonly AnsweredPeer[]): ReadonlySet<string> {
   return new Set(peers.map(({ status }) => status.id))
+}
+
+/** R7: a short lease would abort this member's work when its coordinator falls silent, or its own loop blocks. */
+export function lacksFastFailover({ status }: Peer): boolean {
+  return status !== undefined && status.hasFastFailover !== true
 }
 
 export function isInReach({ member }: Peer): boolean {

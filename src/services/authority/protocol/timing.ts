@@ -9,9 +9,21 @@ export const renewalMs = (leaseMs: number): number => Math.ceil(leaseMs / 10)
 /** A6: a lease has surely ended after this time, if the rates of two clocks differ by at most 2%. */
 export const expiryMs = (leaseMs: number): number => Math.ceil(leaseMs * 1.02)
 
-/** A5: the lease must outlast the detection of a failed coordinator and the election of the next one. */
-export function leaseTimeMs(wantedMs: number, detectionMs: number): number {
+/** The default `stableAfterMs`. A strategy that waits longer asks for patience, and gets no short lease. */
+export const LONG_LEASE_MS = 20_000
+
+/** A5: without R4, a lease must outlast the detection of a failed coordinator and the election of the next one. */
+export function longLeaseMs(wantedMs: number, detectionMs: number): number {
   return Math.ceil(Math.max(wantedMs, 2 * detectionMs))
+}
+
+/**
+ * R6. TCP's backoff stretches an outage of 2 s to 3.65 s, and a lease can be two renewals old when that begins. Work
+ * moves only after detection, so a lease below that time gains nothing. The last term limits the coordinator to 500
+ * renewals per second.
+ */
+export function shortLeaseMs(detectionMs: number, members: number): number {
+  return Math.ceil(Math.max(4600, 1.25 * detectionMs, 1000 * Math.ceil(members / 50)))
 }
 
 /** A9: the timeout of one read or write. */

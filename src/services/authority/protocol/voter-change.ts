@@ -12,7 +12,7 @@ import type { AuthorityRecord } from './record.js'
 import { renewalMs } from './timing.js'
 
 export class VoterChange {
-  /** Set once the change has waited for two renewals. */
+  /** Set once the change has waited for a fifth of the long lease. */
   stuck: Wait | undefined
   #waitingSinceMs: number | undefined
   /** The joint record under which the index is being copied, and the outcome. */
@@ -37,12 +37,12 @@ export class VoterChange {
    * True if only the old voters could finish: a disk has failed since the start, or had not been tried yet.
    */
   mustTurnBack(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): boolean {
-    const { settings, nowMs, leaseMs } = context
+    const { settings, nowMs, longLeaseMs } = context
     const { voters, rules, previous, previousRules } = joint
     // Safety: under the basic rules, the new voters would be dropped while they hold leases.
     // During a switch of rules, each set would also be counted under the rules of the other.
     if (previous === undefined || rules === undefined || previousRules === undefined) return false
-    if (nowMs < (this.#waitingSinceMs ?? nowMs) + renewalMs(leaseMs)) return false
+    if (nowMs < (this.#waitingSinceMs ?? nowMs) + renewalMs(longLeaseMs)) return false
     const able = ableIds(context, followers)
     return (
       !isQuorumOfSet(settings.rule, voters, rules, able) &&
@@ -51,11 +51,12 @@ export class VoterChange {
   }
 
   /** The new voters get the index before the old voters are let go. `joint` is committed. */
-  mayFinish({ arbiter, emit, nowMs, leaseMs }: Context, joint: AuthorityRecord): boolean {
+  mayFinish({ arbiter, emit, nowMs, longLeaseMs }: Context, joint: AuthorityRecord): boolean {
     if (this.#isCopied || arbiter !== undefined) return true
     const copy = this.#copy
     // Voters refuse a copy under an earlier record, so each record gets its own.
-    if (copy?.record === joint && !(copy.hasFailed && nowMs >= copy.atMs + renewalMs(leaseMs))) return false
+    if (copy?.record === joint && !(copy.hasFailed && nowMs >= copy.atMs + renewalMs(longLeaseMs)))
+      return false
     this.#copy = { record: joint, atMs: nowMs, hasFailed: false }
     emit({ type: 'copyIndex', record: joint })
     return false
@@ -75,9 +76,9 @@ export class VoterChange {
   }
 
   noteWait(context: Context, joint: AuthorityRecord, followers: readonly AnsweredPeer[]): void {
-    const { nowMs, leaseMs } = context
+    const { nowMs, longLeaseMs } = context
     this.#waitingSinceMs ??= nowMs
-    if (nowMs < this.#waitingSinceMs + 2 * renewalMs(leaseMs)) return
+    if (nowMs < this.#waitingSinceMs + 2 * renewalMs(longLeaseMs)) return
     const able = ableIds(context, followers)
     this.stuck = waitFor(
       'voters',
