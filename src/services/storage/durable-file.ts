@@ -8,23 +8,28 @@ export const UNFINISHED = '.unfinished'
 /** Large files are written in chunks, so that other tasks can use the thread pool. */
 const CHUNK_BYTES = 8 * 1024 * 1024
 
+/** Smaller parts share a write, because a copy costs less than a wait for the thread pool. */
+const JOINED_BYTES_MAX = 256 * 1024
+
 /** Replaces the file, and resolves once it is synced. A failure never leaves partial content. */
 export async function writeDurably(path: string, parts: readonly Uint8Array[]): Promise<void> {
   const draft = path + UNFINISHED
-  try {
+  const isSmall = parts.reduce((sum, { length }) => sum + length, 0) <= JOINED_BYTES_MAX
+  const replace = async () => {
     const file = await open(draft, 'w')
     try {
-      for (const part of parts) await writeAll(file, part)
+      for (const part of isSmall ? [Buffer.concat(parts)] : parts) await writeAll(file, part)
       await file.datasync()
     } finally {
       await file.close()
     }
     await rename(draft, path)
-  } catch (error) {
+  }
+  const replaced = replace().catch(async (error) => {
     await unlink(draft).catch(() => {})
     throw error
-  }
-  await syncFolder(dirname(path))
+  })
+  await syncFolder(dirname(path), replaced)
 }
 
 /** Creates the folder and its missing parents, and syncs their directory entries. */
@@ -40,15 +45,17 @@ export async function makeFolder(path: string): Promise<void> {
     })
 }
 
-/** Syncs the folder's entries. */
-export async function syncFolder(path: string): Promise<void> {
+/** Syncs the folder's entries, once `change` has succeeded. It opens the folder meanwhile. */
+export async function syncFolder(path: string, change?: Promise<void>): Promise<void> {
   // Windows cannot open a folder, and persists entries without a sync.
-  if (process.platform === 'win32') return
-  const folder = await open(path, 'r')
+  if (process.platform === 'win32') return change
+  const opening = open(path, 'r')
+  await Promise.allSettled([opening, change])
   try {
-    await folder.sync()
+    await change
+    await (await opening).sync()
   } finally {
-    await folder.close()
+    await (await opening.catch(() => undefined))?.close()
   }
 }
 

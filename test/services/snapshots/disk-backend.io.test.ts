@@ -127,6 +127,18 @@ test.each(['set aside', 'removed', 'one of too many'])('a file that was %s is re
   expect([(await backend.look('job')).snapshots, faults.length]).toEqual([[], how === 'set aside' ? 2 : 1])
 })
 
+test('a listing follows its own writes, and shows the changes of others once it has expired', async () => {
+  const now = vi.spyOn(Date, 'now').mockReturnValue(1e12)
+  onTestFinished(() => now.mockRestore())
+  const { backend, write } = await disk([MARK], [MARK])
+  const versions = async () => (await backend.look('job')).snapshots.map(({ version }) => version)
+  await backend.write('job', markOf('a', 1, 2), BYTES)
+  await write(fileOf(markOf('a', 1, 3)), markOf('a', 1, 3))
+  expect(await versions()).toEqual([2, 1])
+  now.mockReturnValue(1e12 + SNAPSHOT_LIMITS.listingMs)
+  expect(await versions()).toEqual([3, 2, 1])
+})
+
 test('a damaged claim still fences, and is reported once', async () => {
   const later = markOf('b', 2)
   const { backend, path, faults } = await disk([later])

@@ -30,10 +30,11 @@ import {
   obsoleteSnapshots,
 } from '../model/order.js'
 import { UnitQueue } from '../unit-queue.js'
+import { Listings, namesIn, orMissing } from './listings.js'
 
 /** The backend in a node's `dataDir`. */
 export function diskBackendIn(dataDir: string, onFault: OnFault): FileStore {
-  return new DiskBackend(join(dataDir, 'snapshots'), onFault)
+  return new DiskBackend(join(dataDir, 'snapshots'), onFault, 0, SNAPSHOT_LIMITS.listingMs)
 }
 
 export class DiskBackend implements FileStore {
@@ -46,6 +47,7 @@ export class DiskBackend implements FileStore {
   #lock: Promise<FolderLock> | undefined
   /** Unit names by folder name. */
   readonly #units = new Map<string, string>()
+  readonly #listings: Listings
   /** Caches file headers by path. On a busy machine, waiting for the thread pool dominates a handover. */
   readonly #headerCache = new Map<string, SnapshotMeta>()
   /** The folders whose last write has synced all their files. */
@@ -54,7 +56,8 @@ export class DiskBackend implements FileStore {
   #lockWaitMs: number
 
   /** The first use waits up to `lockWaitMs` for another process to release the folder. */
-  constructor(folder: string, onFault: OnFault, lockWaitMs = 0) {
+  constructor(folder: string, onFault: OnFault, lockWaitMs = 0, listingMs = 0) {
+    this.#listings = new Listings(listingMs)
     this.#lockWaitMs = lockWaitMs
     this.#folder = folder
     this.#onFault = onFault
@@ -78,7 +81,7 @@ export class DiskBackend implements FileStore {
 
   #look(unit: string): Promise<UnitRecord> {
     return this.#enqueue(unit, 'cannot be read', async (folder) => {
-      const names = await namesIn(folder)
+      const names = await this.#listings.of(folder)
       const snapshots: SnapshotMeta[] = []
       const damaged = names.flatMap((name) => (name.endsWith(DAMAGED) ? basename(name, DAMAGED) : []))
       for (const name of names) {
@@ -95,7 +98,7 @@ export class DiskBackend implements FileStore {
 
   claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
     return this.#enqueue(unit, 'cannot store the claim', async (folder) => {
-      const names = await namesIn(folder)
+      const names = await this.#listings.of(folder)
       const storedClaim = await this.#latestClaim(folder, names)
       if (storedClaim !== undefined && storedClaim.fence >= claim.fence) return storedClaim
       await this.#writeClaim(folder, names, claim, storedClaim)
@@ -157,7 +160,7 @@ export class DiskBackend implements FileStore {
     encoded?: Uint8Array,
   ): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'cannot store the snapshot', async (folder) => {
-      const names = await namesIn(folder)
+      const names = await this.#listings.of(folder)
       const storedClaim = await this.#latestClaim(folder, names)
       if (storedClaim !== undefined && isRefused(storedClaim)) return storedClaim
       // A replica implies its writer's claim.
@@ -168,6 +171,7 @@ export class DiskBackend implements FileStore {
       const header = encoded ?? (await snapshotHeader(unit, mark, bytes))
       await this.#writes.over(() => this.#writeFile(folder, name, [header, bytes]))
       this.#cache(join(folder, name), mark)
+      this.#units.set(basename(folder), unit)
       // If a deletion fails or is interrupted, the next save repeats it.
       for (const old of obsoleteFiles([...names.filter((other) => other !== name), name]))
         await this.#remove(join(folder, old)).catch(() => {})
@@ -179,7 +183,7 @@ export class DiskBackend implements FileStore {
     return this.#enqueue(unit, 'cannot be read', async (folder) => {
       const path = join(folder, snapshotFile({ fence, version, uid: owner.uid }))
       const file = await orMissing(readFile(path))
-      if (file === undefined) return undefined
+      if (file === undefined) return void this.#listings.forget(folder)
       const bytes = await readSnapshot(file)
       if (bytes === undefined) await this.#setAside(path)
       return bytes
@@ -188,13 +192,14 @@ export class DiskBackend implements FileStore {
 
   discard(unit: string, claim: ClaimMeta): Promise<ClaimMeta | undefined> {
     return this.#enqueue(unit, 'could not be cleared', async (folder) => {
-      const names = await namesIn(folder)
+      const names = await this.#listings.of(folder)
       const storedClaim = await this.#latestClaim(folder, names)
       const later = forbids(storedClaim, claim)
       if (later !== undefined) return later
       await this.#writeClaim(folder, names, claim, storedClaim)
       for (const name of await namesIn(folder))
         if (parseClaimFile(name) === undefined) await this.#remove(join(folder, name))
+      this.#listings.forget(folder)
       await syncFolder(folder)
       return undefined
     })
@@ -209,7 +214,8 @@ export class DiskBackend implements FileStore {
   async #writeFile(folder: string, name: string, parts: readonly Uint8Array[]): Promise<void> {
     // Safety: a failed write can leave a file that is visible but not synced.
     this.#syncedFolders.delete(folder)
-    await writeDurably(join(folder, name), parts)
+    const path = join(folder, name)
+    await this.#listings.update(path, true, writeDurably(path, parts))
     this.#syncedFolders.set(folder, true)
     evictOldest(this.#syncedFolders)
   }
@@ -256,7 +262,10 @@ export class DiskBackend implements FileStore {
     try {
       return await this.#queue.take(unit, async () => {
         await this.#ensureLocked()
-        return task(folder)
+        return task(folder).catch((error) => {
+          this.#listings.forget(folder)
+          throw error
+        })
       })
     } catch (error) {
       throw storageError(`${folder} ${failureText}; earlier snapshots are intact`, error)
@@ -298,7 +307,7 @@ export class DiskBackend implements FileStore {
     const mark = { fence, owner, from, discarded, version: 0, savedAtMs: Date.now() }
     const header = await snapshotHeader(basename(folder), mark, nothing)
     await this.#writes.over(async () => {
-      await makeFolder(folder)
+      if (names.length === 0) await makeFolder(folder)
       await this.#writeFile(folder, name, [header])
     })
     this.#cache(join(folder, name), mark)
@@ -356,7 +365,7 @@ export class DiskBackend implements FileStore {
 
   #remove(path: string): Promise<void> {
     this.#headerCache.delete(path)
-    return unlink(path)
+    return this.#listings.update(path, false, unlink(path))
   }
 
   async #setAside(path: string): Promise<void> {
@@ -364,6 +373,7 @@ export class DiskBackend implements FileStore {
     this.#headerCache.delete(path)
     // Safety: if a power loss restored the name, later changes would seem to build on this file.
     this.#syncedFolders.delete(dirname(path))
+    this.#listings.forget(dirname(path))
     await rename(path, setAside)
     this.#onFault({ path, fault: 'it is damaged, and not used', setAside })
   }
@@ -382,25 +392,11 @@ function positionOf(name: string): SnapshotPosition | undefined {
   return parsed && { fence: parsed.fence, version: parsed.version, owner: { nodeId: '', uid: parsed.uid } }
 }
 
-/** Returns an empty list if the folder does not exist. */
-async function namesIn(folder: string): Promise<readonly string[]> {
-  return (await orMissing(readdir(folder))) ?? []
-}
-
 function isAbsent(path: string): Promise<boolean> {
   return orMissing(stat(path)).then(
     (found) => found === undefined,
     () => false,
   )
-}
-
-async function orMissing<T>(reading: Promise<T>): Promise<T | undefined> {
-  try {
-    return await reading
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined
-    throw error
-  }
 }
 
 /** The files to delete after a save: obsolete snapshots and unfinished writes. */
