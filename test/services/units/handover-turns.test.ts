@@ -95,11 +95,11 @@ test.each([1, 3])('%d nodes that all shut down wait for no turn', async (nodes) 
   expect(all.seen.stops.at(-1)! - sinceMs).toBeLessThan(200)
 })
 
-test('turns widen if the successor does not start the shards', async () => {
+test('shards wait at most 5 s for a successor that starts none', async () => {
   await using all = await shop()
   const { test, first, seen } = all
   test.pause(test.nodes[1]!)
   void all.handles.get(first)!.close()
-  await test.advanceUntil(() => seen.stops.length === 20, { timeoutMs: 2100 })
+  await test.advanceUntil(() => seen.stops.length === 20, { timeoutMs: 5100 })
   test.resume(test.nodes[1]!)
 })

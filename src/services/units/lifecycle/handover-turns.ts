@@ -18,29 +18,32 @@ export interface LeavingShard {
 type Timer = { cancel(): void }
 
 export class HandoverTurns {
-  readonly #waiting = new Map<string, LeavingShard>()
+  /** Each timer ends a wait that is too long. */
+  readonly #waiting = new Map<string, { readonly shard: LeavingShard; readonly timer: Timer }>()
   /** The shards whose turn it is, each with the timer that ends it. */
   readonly #moving = new Map<string, Timer>()
   /** How many shards may move at once. It does not fall until no shard waits. */
   #width = 0
-  /** Ends the wait of all shards. */
-  #deadline: Timer | undefined
 
   constructor(private readonly clock: ShellClock) {}
 
   add(shard: LeavingShard): void {
     const { movingMin, movingShare, turnsMaxMs } = UNIT_LIMITS
-    this.#waiting.set(shard.unit, shard)
+    this.#endWait(shard.unit)
+    const timer = this.clock.schedule(turnsMaxMs, () => {
+      this.#endWait(shard.unit)
+      shard.stop()
+    })
+    this.#waiting.set(shard.unit, { shard, timer })
     const count = this.#waiting.size + this.#moving.size
     this.#width = Math.max(this.#width, movingMin, Math.floor(count / movingShare))
-    this.#deadline ??= this.clock.schedule(turnsMaxMs, () => this.stopAll())
     this.advance()
   }
 
   /** The shard has stopped on this node, in its turn or for another reason. */
   stopped(unit: string): void {
-    if (this.#moving.has(unit)) this.#limitTurn(unit, UNIT_LIMITS.slowStartMs)
-    else if (this.#waiting.delete(unit)) this.advance()
+    this.#endWait(unit)
+    if (this.#moving.has(unit)) this.#limitTurn(unit, UNIT_LIMITS.slowStartMs, 1)
   }
 
   /** The shard has started on its next owner. */
@@ -57,23 +60,26 @@ export class HandoverTurns {
 
   /** Begins the turns that are due. Call it when a successor may have gone. */
   advance(): void {
-    for (const { unit, hasSuccessor, stop } of this.#waiting.values()) {
-      const isAwaited = hasSuccessor()
+    for (const { shard } of this.#waiting.values()) {
+      const isAwaited = shard.hasSuccessor()
       if (isAwaited && this.#moving.size >= this.#width) return
-      this.#waiting.delete(unit)
-      if (isAwaited) this.#limitTurn(unit, UNIT_LIMITS.slowStopMs)
-      stop()
+      this.#endWait(shard.unit)
+      // Liveness: slow `stop` hooks must overlap instead of adding up. A slow start may mean overload instead.
+      if (isAwaited) this.#limitTurn(shard.unit, UNIT_LIMITS.slowStopMs, 2)
+      shard.stop()
     }
-    this.#deadline?.cancel()
-    this.#deadline = undefined
     this.#width = 0
   }
 
-  /** Liveness: a late turn ends and doubles the width, so slow `stop` hooks overlap instead of adding up. */
-  #limitTurn(unit: string, limitMs: number): void {
+  #endWait(unit: string): void {
+    this.#waiting.get(unit)?.timer.cancel()
+    this.#waiting.delete(unit)
+  }
+
+  #limitTurn(unit: string, limitMs: number, widening: number): void {
     this.#moving.get(unit)?.cancel()
     const timer = this.clock.schedule(limitMs, () => {
-      this.#width *= 2
+      this.#width *= widening
       this.started(unit)
     })
     this.#moving.set(unit, timer)
