@@ -128,7 +128,7 @@ test.each(['set aside', 'removed', 'one of too many'])('a file that was %s is re
 })
 
 test('a listing follows its own writes, and shows the changes of others once it has expired', async () => {
-  const now = vi.spyOn(Date, 'now').mockReturnValue(1e12)
+  const now = vi.spyOn(performance, 'now').mockReturnValue(1e12)
   onTestFinished(() => now.mockRestore())
   const { backend, write } = await disk([MARK], [MARK])
   const versions = async () => (await backend.look('job')).snapshots.map(({ version }) => version)

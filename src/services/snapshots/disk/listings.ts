@@ -14,8 +14,8 @@ export class Listings {
   constructor(private readonly reuseMs: number) {}
 
   async of(folder: string): Promise<readonly string[]> {
-    const [known, atMs] = [this.#known.get(folder), Date.now()]
-    if (known !== undefined && Math.abs(atMs - known.atMs) < this.reuseMs) return [...known.names]
+    const [known, atMs] = [this.#known.get(folder), performance.now()]
+    if (known !== undefined && atMs - known.atMs < this.reuseMs) return [...known.names]
     const names = await namesIn(folder)
     evictOldest(this.#known.set(folder, { atMs, names: new Set(names) }))
     return names
