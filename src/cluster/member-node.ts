@@ -432,7 +432,6 @@ export class MemberNode extends NodeEvents implements Membership {
   /** Returns the interface through which services use this node. */
   protected runtime(): NodeRuntime {
     const { clock, random, dateMs = Date.now, alarmDateMs } = this.#parts
-    const { logger } = this.#options
     return {
       cluster: new SharedStateCluster(this, this.#supervisor),
       shutdown: this.#shutdown,
@@ -442,11 +441,12 @@ export class MemberNode extends NodeEvents implements Membership {
       flow: this.topics.flow,
       clock,
       random,
-      logger,
+      logger: this.#options.logger,
       dateMs,
       alarmDateMs,
       taskFailed: (source, error) => this.#exceptions?.warn(source, error),
       publish: (event) => this.#hub.publish(event),
+      sendAtExit: (topic, bytes) => this.#messaging.sendAtExit(topic, bytes),
       formation: formationFacts({
         tracker: () => this.#incarnation.machine.formation,
         submit: (input) => this.#incarnation.submit(input),

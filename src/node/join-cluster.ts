@@ -19,8 +19,8 @@ import { type Cluster, type NodeResources, SkeinNode } from './skein-node.js'
 
 export type { JoinOptions }
 
-/** A test cluster replaces the system's clocks and randomness. */
-type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources'>
+/** A test cluster replaces the system's clocks, randomness and `exit` event. */
+type VirtualHost = Pick<JoinEnvironment, 'clock' | 'sources'> & Pick<NodeResources, 'atExit'>
 
 /**
  * Starts a node and resolves once it is a member: up, or weakly up while another member is unreachable. By
@@ -106,7 +106,7 @@ async function joinWith(
       : new (await import('./management.js')).NodeManagement(options, management)
   const makeNode = (...parts: ConstructorParameters<typeof MemberNode>) => {
     const node = new SkeinNode(
-      { ...resources, server, gauges: virtual ? undefined : systemGauges() },
+      { ...resources, server, atExit: virtual?.atExit, gauges: virtual ? undefined : systemGauges() },
       ...parts,
     )
     onCreated?.(node)

@@ -28,6 +28,7 @@ import { refuseOptions } from '../options/argument.js'
 import { callable, isLoopback, oneOf } from '../options/checks.js'
 import { InvalidOptionError } from '../options/invalid-option.js'
 import { contextNeutral } from '../platform/async-context.js'
+import { type AtExit, atProcessExit } from '../platform/process-exit.js'
 import { identifyDirectClaims } from '../services/assembly/claimant.js'
 import { createServices, type ServiceDisk, type Services } from '../services/assembly/services.js'
 import type { Directory } from '../services/directory/directory.js'
@@ -224,6 +225,8 @@ export interface NodeResources {
   readonly lastMembers?: LastMembersStore | undefined
   /** Resource gauges of the host. A simulated node has none. */
   readonly gauges?: Gauges | undefined
+  /** Registers what the node does when its process exits. */
+  readonly atExit?: AtExit | undefined
   /** The management server, for replacing its certificates. */
   readonly server?:
     | { followTls(tls: CertificateOptions): void; setTls(tls: CertificateOptions): void }
@@ -250,6 +253,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       snapshots,
       gauges,
       server,
+      atExit = atProcessExit,
       arbiter,
       failoverAfterMs,
       acceptOlderSnapshots = false,
@@ -305,6 +309,17 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#services.coordination.onRefusal = (why) => this.#lazyServices.refuseUnitCalls(why)
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()
+    this.#releaseAtExit(atExit, parts)
+  }
+
+  #releaseAtExit(atExit: AtExit, { clock }: NodeParts): void {
+    const { stop, announce } = this.#services.exitSteps
+    const stopAndClose = () => {
+      // A process can survive its `exit` event, if the application emits it or catches a listener's exception.
+      clock.schedule(0, () => void this.close())
+      stop()
+    }
+    this.once('closed', atExit({ stop: stopAndClose, announce }))
   }
 
   /** Resolves when the member and all its services have closed. */

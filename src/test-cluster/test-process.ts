@@ -10,6 +10,7 @@ import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
 import type { Cluster, SkeinNode } from '../node/skein-node.js'
 import { addressList, callable, text } from '../options/checks.js'
 import type { Logger } from '../options/types.js'
+import type { AtExit, ExitSteps } from '../platform/process-exit.js'
 import { FaultFeed } from '../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'
 import { Deferred } from '../time/deferred.js'
@@ -45,6 +46,13 @@ export function diskOf(node: Cluster): DiskInMemory | undefined {
   return disks.get(node)
 }
 
+const exits = new WeakMap<Cluster, () => void>()
+
+/** Like `crash`, but the process runs its `exit` event first. Only skein's own tests use it. */
+export function exitProcess(node: Cluster): void {
+  exits.get(node)?.()
+}
+
 export class TestProcess {
   readonly machine: TestMachine
   readonly options: TestNodeOptions
@@ -61,6 +69,7 @@ export class TestProcess {
   readonly #network: TestNetwork
   readonly #clock: ProcessClock
   readonly #setUp = new Deferred<void>()
+  #exitSteps: ExitSteps | undefined
 
   constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, contacts: Contacts) {
     this.machine = machine
@@ -128,7 +137,7 @@ export class TestProcess {
         this.#joinOptions(world, contacts),
         membersStore,
         onCreated,
-        { clock: this.#clock, sources: world.sources },
+        { clock: this.#clock, sources: world.sources, atExit: this.#atExit },
         serviceDisk,
       )
       this.hasJoined = true
@@ -158,10 +167,22 @@ export class TestProcess {
     }
   }
 
+  readonly #atExit: AtExit = (steps) => {
+    this.#exitSteps = steps
+    return () => {
+      this.#exitSteps = undefined
+    }
+  }
+
   #onNodeCreated(node: Cluster): void {
     if (this.hasEnded) throw disposedError()
     this.node = node
     disks.set(node, this.machine.disk)
+    exits.set(node, () => {
+      this.#exitSteps?.stop()
+      this.#exitSteps?.announce()
+      this.crash()
+    })
     node.once('closed', () => {
       this.hasEnded = true
     })

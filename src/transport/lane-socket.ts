@@ -52,6 +52,8 @@ export interface LaneSocket {
   write(bytes: Uint8Array, from: number, to: number, isBatch?: boolean): number
   /** Like `write`, for several arrays in one system call. */
   writev?(parts: readonly Uint8Array[]): number
+  /** Writes the held bytes now. A socket that does so by itself when the process exits needs no such method. */
+  uncork?(): void
   /** Pauses or resumes reading. `onEnd` is deferred while reading is paused. */
   setReading(on: boolean): void
   /**

@@ -218,7 +218,7 @@ export class Deployer {
     const end = history.begin('fault')
     void this.#stop(machine)
     await test.sleep(this.choices.between(1, 40 * plan.latencyMs))
-    this.fleet.crash(machine)
+    this.fleet.crash(machine, this.choices.chance(0.5))
     end(RECOVERY_MS + this.#gapMaxMs)
   }
 

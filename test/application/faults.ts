@@ -99,9 +99,9 @@ async function slowDisk({ index, disk }: Machine, { world: { test, history }, ch
   disk.slowMs = undefined
 }
 
-function crash(machine: Machine, { world: { test }, fleet, forMs }: Fault) {
+function crash(machine: Machine, { world: { test }, fleet, choices, forMs }: Fault) {
   return fleet.control(machine, () => {
-    fleet.crash(machine)
+    fleet.crash(machine, choices.chance(0.5))
     return test.sleep(forMs)
   })
 }

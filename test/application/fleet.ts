@@ -4,6 +4,7 @@ import { seededSources } from '../../src/cluster/lifecycle/sources.js'
 import { type Cluster, type DowningStrategy, isSkeinError, leaseMajority, manual } from '../../src/index.js'
 import type { TestNodeOptions } from '../../src/subpaths/testing.js'
 import { ProcessClock } from '../../src/test-cluster/process-clock.js'
+import { exitProcess } from '../../src/test-cluster/test-process.js'
 import { Deferred } from '../../src/time/deferred.js'
 import { START_DATE_MS, testCluster } from '../support/test-cluster.js'
 import { virtualLease } from '../support/virtual-lease.js'
@@ -106,11 +107,13 @@ export class Fleet {
     this.retired.push(...this.machines.splice(this.machines.indexOf(machine), 1))
   }
 
-  crash({ process, node }: Machine): void {
-    this.world.history.note(`${process.name} crashes`)
+  /** With `isExit`, the process runs its `exit` event, as after an uncaught exception. */
+  crash({ process, node }: Machine, isExit = false): void {
+    this.world.history.note(`${process.name} ${isExit ? 'exits' : 'crashes'}`)
     process.isCrashed = true
     this.#onEnded(process)
-    this.world.test.crash(node)
+    if (isExit) exitProcess(node)
+    else this.world.test.crash(node)
   }
 
   /** The next process of the machine starts with an empty disk, like a replacement with the same `nodeId`. */

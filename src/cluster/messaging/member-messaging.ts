@@ -190,6 +190,22 @@ export class MemberMessaging implements Reach {
     return count
   }
 
+  /** See `ServiceRuntime`. It dials nobody, because a name lookup would delay the exit. */
+  sendAtExit(topic: string, bytes: Uint8Array): void {
+    const { plane } = this.#endpoints.system
+    for (const member of this.#state().members) {
+      const lane = plane.get(member.uid)?.ordinary
+      if (member.uid === this.#self || lane?.isOpen !== true) continue
+      try {
+        plane.get(member.uid)?.client.send(topic, bytes)
+      } catch (error) {
+        if (!isSkeinError(error)) throw error
+      }
+      lane.flush()
+      lane.socket?.uncork?.()
+    }
+  }
+
   requestAll(topic: AnyTopic, value: unknown, options: RequestAllOptions): Answers<unknown> {
     return this.#allMembers.ask(topic, value, options)
   }

@@ -245,6 +245,7 @@ export class Injector {
   }
 
   private kill(node: SimNode): void {
+    node.atExit?.()
     if (node.ended === undefined) this.sim.crash(node)
     // The membership has ended, but the process still has its sockets.
     else this.sim.network.crash(node.address)

@@ -32,6 +32,8 @@ export class SimNode {
   readonly deferred: (() => void)[] = []
   /** Called before each disk write of the node is synced. */
   beforeSync: (() => void) | undefined
+  /** Runs the `exit` event of the node's process. */
+  atExit: (() => void) | undefined
   driver: Driver | undefined
 
   constructor(

@@ -8,6 +8,7 @@ import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../core/model/downing-strategy.js'
+import type { ExitSteps } from '../../platform/process-exit.js'
 import { FEATURES_RESPONSE, FEATURES_TOPIC } from '../../wire/previous-release.js'
 import { ArbiterAccess } from '../access/arbiter-access.js'
 import { StoreAccess, serveWithoutStore } from '../access/store-access.js'
@@ -208,6 +209,16 @@ export class Services {
     void this.coordination.stop()
     this.directory.stopWaiting()
     this.authority.stop()
+  }
+
+  /** R8: gives up the lease when the process exits. */
+  readonly exitSteps: ExitSteps = {
+    stop: () => {
+      // The lease ends first, so that no abort listener finds it valid.
+      this.authority.stop()
+      this.stop()
+    },
+    announce: () => this.authority.announceExit(),
   }
 
   /** Call it after the node has closed. Resolves when all pending writes have finished. */

@@ -16,7 +16,7 @@ import { AUTHORITY_TOPICS } from '../../wire/previous-release.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
 import { ArbiterClient, type ArbiterObserver } from './arbiter-client.js'
-import { decodeMessage, decodeState, encodeState, isStamp } from './codec.js'
+import { decodeMessage, decodeState, encode, encodeState, isStamp } from './codec.js'
 import { AuthorityDriver } from './driver.js'
 import { FormerDisks } from './former-disks.js'
 import { withoutRecord } from './protocol/acceptor.js'
@@ -319,6 +319,11 @@ export class Authority {
     this.#hasIncarnationEnded = true
     this.#driver?.suspend()
     for (const resolve of this.#exitWaiters.splice(0)) resolve()
+  }
+
+  /** R8. Safety: call it only after `stop`, when no work of this incarnation can act any more. */
+  announceExit(): void {
+    if (this.#driver !== undefined) this.#options.runtime.sendAtExit(this.#topic, encode({ type: 'exit' }))
   }
 
   async close(): Promise<void> {

@@ -12,6 +12,7 @@ import * as json from '../../wire/json.js'
 import type { ArbiterValue, VoterState } from './protocol/machine-io.js'
 import {
   type Accept,
+  type Exit,
   type FormerDisk,
   type Grant,
   type Message,
@@ -125,6 +126,7 @@ const message = json.either(
     legacy: optional(uid),
   }),
   openObject<Wake>({ type: oneOf('wake') }),
+  openObject<Exit>({ type: oneOf('exit') }),
 )
 const formerDisks = list(openObject<FormerDisk>({ nodeId: text, address, founder: optional(text) }))
 const votes = { id: text, promisedTerm: count, promisedTo: text, discarded: list(text) }

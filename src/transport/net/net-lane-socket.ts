@@ -91,6 +91,11 @@ export class NetLaneSocket implements LaneSocket {
     return count
   }
 
+  uncork(): void {
+    this.cork.release()
+    this.cork.endTask()
+  }
+
   setReading(on: boolean): void {
     if (this.isClosed || on === this.reading) return
     this.reading = on

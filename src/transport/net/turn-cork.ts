@@ -91,7 +91,7 @@ export class TurnCork {
     this.socket.uncork()
   }
 
-  private readonly endTask = (): void => {
+  readonly endTask = (): void => {
     if (!this.isTaskCorked) return
     this.isTaskCorked = false
     this.socket.uncork()

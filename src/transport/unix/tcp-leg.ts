@@ -72,6 +72,10 @@ export class TcpLeg implements LaneSocket {
     return this.socket.write(bytes, from, to, isBatch)
   }
 
+  uncork(): void {
+    this.socket.uncork?.()
+  }
+
   setReading(on: boolean): void {
     this.ownerReads = on
     if (this.owner !== undefined) this.socket.setReading(on)

@@ -212,6 +212,7 @@ export class ScriptedNode implements ServiceCluster {
     formation: FORMATION,
     dateMs: () => Date.now(),
     publish: (event) => void this.events.push(event),
+    sendAtExit: () => {},
     affiliationOf: (uid) => this.affiliationOf(uid),
     reportedDate: () => undefined,
     flow: this.topics.flow,

@@ -84,6 +84,8 @@ export interface PlanSettings extends SizeThresholds {
   readonly locks: boolean
   /** With `shards`: some owners save unchanged state, and one discards snapshots. */
   readonly discards: boolean
+  /** With `shards`: a process that is to crash exits instead (R8), unless it is paused or blocked. */
+  readonly exits: boolean
   /**
    * With `shards`: checks that one member's failure delays only its own work (G4),
    * and the rules of `successive-histories.ts`. Units, disks and messages then fail only as the plan says.

@@ -56,6 +56,7 @@ export const PLAN_DEFAULTS: PlanSettings = {
   shards: 0,
   locks: false,
   discards: false,
+  exits: false,
   isolation: false,
   sharedStore: false,
   zones: 0,
@@ -180,7 +181,8 @@ function drawMixable(options: PlanOptions): Plan {
 
 function drawUnits(options: PlanOptions): Plan {
   const plan = withAuthorityFaults(withBusyLoop(drawSwarm(options)))
-  return { ...plan, settings: { ...plan.settings, shards: UNIT_SHARDS, locks: true, discards: true } }
+  const work = { shards: UNIT_SHARDS, locks: true, discards: true, exits: plan.seed % 2 === 1 }
+  return { ...plan, settings: { ...plan.settings, ...work } }
 }
 
 function scenario(description: string, drawFaults: DrawFaults): Scenario {

@@ -107,6 +107,7 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     shards: 0,
     locks: false,
     discards: false,
+    exits: false,
     isolation: false,
     sharedStore: false,
     zones: 0,

@@ -104,6 +104,7 @@ export class SimProcess {
   /** Passes a step of the membership machine on to the services. */
   step({ node, inputs, effects, events }: Step): void {
     const { member } = this
+    if (this.all.has('exits')) node.atExit ??= () => this.runExitEvent(node)
     for (const input of inputs) {
       if (input.type !== 'dialFailed') continue
       const reason = input.isRefused ? 'refused' : 'timeout'
@@ -162,6 +163,9 @@ export class SimProcess {
         nowMs: () => member.node.clock.nowMs(),
       }),
       affiliationOf: (uid) => member.node.machine.affiliationOf(uid),
+      sendAtExit: (topic, bytes) => {
+        for (const to of member.state.members) if (to.uid !== member.node.uid) member.send(to, topic, bytes)
+      },
       reportedDate: () => member.node.machine.reportedDate(),
       dateMs: () => this.all.fleet.dateOf(member.node),
       flow: new TopicTable().flow,
@@ -217,6 +221,13 @@ export class SimProcess {
       await new Promise<void>((resume) => void this.hungWrites.push(resume))
     if (diskFaultOf(node) === 'diskFull') return 'full'
     return isNearlyFull ? 'nearlyFull' : 'synced'
+  }
+
+  private runExitEvent({ frozen, ended }: SimNode): void {
+    if (frozen || ended !== undefined) return
+    this.services.exitSteps.stop()
+    this.services.exitSteps.announce()
+    this.all.sim.runner.notePromises()
   }
 
   private exit(node: SimNode): void {

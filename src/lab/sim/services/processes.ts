@@ -120,7 +120,7 @@ export class SimProcesses implements Rule {
     for (const process of this.byUid.values()) process.diskChanged()
   }
 
-  has(setting: 'locks' | 'discards' | 'isolation'): boolean {
+  has(setting: 'locks' | 'discards' | 'exits' | 'isolation'): boolean {
     return this.plan.settings[setting]
   }
 

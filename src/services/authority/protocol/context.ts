@@ -1,6 +1,7 @@
 /** What `AuthorityMachine` passes to its `Candidate` or `Coordinator`, and their parts, for one step. */
 import type { Member } from '../../../core/model/model.js'
 import type { ArbiterLink } from './arbiter-link.js'
+import type { Exits } from './exits.js'
 import type { AuthoritySettings, Emit } from './machine-io.js'
 import type { Peers } from './peers.js'
 import type { RevocationTimes } from './revocations.js'
@@ -11,6 +12,7 @@ export interface Context {
   readonly peers: Peers
   readonly arbiter: ArbiterLink | undefined
   readonly revocationTimes: RevocationTimes
+  readonly exits: Exits
   readonly self: Member
   /** The node's clock without its pauses. Waits use it, so that a pause never shortens one. */
   readonly nowMs: number

@@ -12,6 +12,7 @@ import { Candidate } from './candidate.js'
 import type { Context } from './context.js'
 import { Coordinator } from './coordinator.js'
 import { CoordinatorChoice } from './coordinator-choice.js'
+import { Exits } from './exits.js'
 import { Follower } from './follower.js'
 import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterState } from './machine-io.js'
 import { type Grant, type Message, waitFor } from './messages.js'
@@ -34,6 +35,7 @@ export class AuthorityMachine {
   readonly #peers: Peers
   readonly #arbiter: ArbiterLink | undefined
   readonly #revocationTimes = new RevocationTimes()
+  readonly #exits = new Exits()
   readonly #pending = new PendingWaits()
   #choice = new CoordinatorChoice()
   #declining: ReadonlySet<Uid> = new Set()
@@ -241,6 +243,7 @@ export class AuthorityMachine {
     this.#emit({ type: 'reply', ticket, status: undefined })
     if (!isMember) return
     if (message.type === 'grant') this.#onGrant(from, message, nowMs)
+    else if (message.type === 'exit') this.#exits.announced(from, nowMs - this.#pausedMs)
     else this.#peers.get(from)!.isDue = true
   }
 
@@ -276,6 +279,7 @@ export class AuthorityMachine {
     const hasFewVoters = this.record !== undefined && this.record.voters.length < 3
     this.#fewVotersSinceMs = hasFewVoters ? (this.#fewVotersSinceMs ?? context.nowMs) : undefined
     this.#revocationTimes.note(this.record, context.nowMs)
+    this.#exits.note(this.record, this.#view.members, context.nowMs)
     this.#chooseCoordinator(nowMs)
     context.wakeAt(this.#choice.nextTurnAtMs(context.nowMs))
     if (follower.mayRetire && context.isQuorumAtRisk) follower.retire()
@@ -347,6 +351,7 @@ export class AuthorityMachine {
       peers: this.#peers,
       arbiter: this.#arbiter,
       revocationTimes: this.#revocationTimes,
+      exits: this.#exits,
       self,
       nowMs,
       longLeaseMs,

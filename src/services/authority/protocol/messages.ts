@@ -96,7 +96,12 @@ export interface Wake {
   readonly type: 'wake'
 }
 
-export type Message = Call | Grant | Wake
+/** R8: the sender's process is exiting, and has stopped all exclusive work. */
+export interface Exit {
+  readonly type: 'exit'
+}
+
+export type Message = Call | Grant | Wake | Exit
 
 /** The answer to every call. It doubles as a lease request. A durable voter's votes are on disk (A2). */
 export interface Status {

@@ -105,19 +105,23 @@ export class NextRecord {
   }
 
   /**
-   * Drops holders that have released their lease, or are gone and whose lease has ended (A6). Adds new ones.
+   * Drops holders that have released their lease, or are gone and whose lease has ended (A6, R8). Adds new ones.
    * Returns the same list if nothing changes.
    */
   #nextHolders(context: Context, { record, grants, followers, loserTerm }: Term): readonly Voter[] {
-    const { peers, settings, nowMs } = context
+    const { peers, settings, exits, nowMs } = context
     const dropsUnreachable = isIsolating(record) && settings.hasFastFailover
     const hasLeft = ({ uid }: Voter): boolean => {
       if (this.released.has(uid)) return true
       const peer = peers.get(uid)
-      if (peer !== undefined && (isInReach(peer) || !dropsUnreachable)) return false
-      const expiresAtMs = grants.expiresAtMs(uid)
-      context.wakeAt(expiresAtMs)
-      return nowMs >= expiresAtMs
+      if (peer !== undefined && isInReach(peer)) return false
+      const mayExpire = peer === undefined || dropsUnreachable
+      const endsAtMs = Math.min(
+        exits.endsAtMs(uid),
+        mayExpire ? grants.expiresAtMs(uid) : Number.POSITIVE_INFINITY,
+      )
+      context.wakeAt(endsAtMs)
+      return nowMs >= endsAtMs
     }
     return nextHolders(holdersOf(record), { term: record.term, followers, loserTerm, hasLeft })
   }
