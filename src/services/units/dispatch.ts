@@ -24,7 +24,6 @@ import type { NowOrLater } from '../../platform/now-or-later.js'
 import { withInPlace } from './delivery/in-place.js'
 import { splitName } from './delivery/protocol.js'
 import { type DeepReadonly, markReadOnly } from './state/read-only.js'
-import { noteCases } from './state/removals.js'
 import type { UnitAnswer, UnitContext } from './unit.js'
 
 /** A message type with its handler, for `dispatch`. `Given` lists the handler's arguments after the value. */
@@ -114,10 +113,6 @@ export function dispatch<Args extends unknown[] = [bytes: Uint8Array]>(
   const handle = withInPlace<(...args: Args) => NowOrLater<UnitAnswer>>(
     (...args) => callCase(byTopic, args, answerOf),
     canBorrow ? (...args) => callCase(byTopic, args, payloadAnswerOf) : undefined,
-  )
-  noteCases(
-    handle,
-    cases.map(({ handler }) => handler),
   )
   markReadOnly(
     handle,

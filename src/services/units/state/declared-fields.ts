@@ -24,8 +24,6 @@ export interface Gap {
   readonly initial: unknown
   /** False if the record cannot show whether a handler has deleted it. */
   readonly isAdded: boolean
-  /** Its name may come from a database, instead of from the program. */
-  readonly mayBeData: boolean
   /** The other fields of its object. */
   readonly siblings: { readonly declared: number; readonly undeclared: Fields }
 }
@@ -127,10 +125,7 @@ export class DeclaredFields {
         declared: keys.filter((key) => Object.hasOwn(holder, key)).length,
         undeclared: Object.fromEntries(others.map((key) => [key, holder[key]])),
       }
-      for (const key of absent) {
-        const mayBeData = this.isAsync && !this.source!.includes(key)
-        gaps.push({ path: [...path, key], initial: initial[key], isAdded, mayBeData, siblings })
-      }
+      for (const key of absent) gaps.push({ path: [...path, key], initial: initial[key], isAdded, siblings })
       for (const key of former) if (!ENTRY_KEY.test(key)) retired.push([...path, key])
     }
     for (const digest of splitDigests(this.digests)) known.delete(digest)

@@ -11,7 +11,6 @@ import type { Path } from './differences.js'
 import { lossesBetween } from './losses.js'
 import { OmittedFields } from './omitted-fields.js'
 import type { StateOptions } from './options.js'
-import { sourceOf } from './removals.js'
 import { claimInstances, freezeInitial, isForeign } from './shared-objects.js'
 import { invalidState, StateFormat } from './state-format.js'
 import { checkState, StateFunction } from './state-function.js'
@@ -44,8 +43,6 @@ export class StateType {
   /** The top-level fields of an initial state object. */
   readonly #fields: readonly string[] | undefined
   readonly #migrate: StateOptions<object>['migrate']
-  /** The source text of the handlers. */
-  readonly #source: string
   readonly #warned = new Set<string>()
   #objectPaths: readonly Path[] | undefined
 
@@ -57,7 +54,6 @@ export class StateType {
     logger: Logger,
   ) {
     const { state, schema, migrate } = options
-    this.#source = sourceOf(['handle', 'start', 'run', 'alarm'].map((hook) => Reflect.get(options, hook)))
     this.#initial =
       typeof state === 'function'
         ? new StateFunction(state as (id: string) => unknown, logger)
@@ -133,7 +129,7 @@ export class StateType {
     const stored = migrates ? await this.#migrated(decode(), record.version, owner) : decode()
     const changes = await this.#changesOf(stored, migrates ? decode() : stored, record, id, owner)
     const upgrade = new StateUpgrade(format, owner, record, stored, changes)
-    if (!isOlder) upgrade.refuseUnexplained(this.#source)
+    if (!isOlder) upgrade.refuseUntrackedRename()
     const validated = upgrade.validated.bind(upgrade)
     const first = format.hasShape ? copyOf(await validated()) : stored
     if (!isObject(first)) throw refuse([{ message: 'it is not an object', path: [] }])

@@ -6,7 +6,6 @@ import type { Refuse } from '../../../messaging/codecs/shape.js'
 import { type FieldChanges, fieldAt, type Gap, lacks } from './declared-fields.js'
 import { differencesBetween, type Path, partAt, withPart } from './differences.js'
 import { type OmittedField, omittedBetween } from './omitted-fields.js'
-import { isRemovedIn } from './removals.js'
 import { claimInstances } from './shared-objects.js'
 import { invalidState, refusal, type StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'
@@ -136,51 +135,33 @@ export class StateUpgrade {
     }
   }
 
-  /** Without a schema or digests, only the stored fields and the handlers' `source` can explain an absent field. */
-  refuseUnexplained(source: string): void {
+  /** Without a schema or digests, an undeclared field may be the former name of one that is known to be added. */
+  refuseUntrackedRename(): void {
     if (this.format.hasShape || this.record.declared !== undefined) return
-    const gaps = this.changes.gaps.filter((gap) => !isRemovedIn(source, gap, this.#input))
-    const topLevel = gaps.filter(({ path }) => path.length === 1)
-    for (const { path, initial, siblings } of topLevel) {
+    const added = this.changes.gaps.filter(({ isAdded }) => isAdded)
+    for (const { path, initial, siblings } of added) {
       const keys = Object.keys(siblings.undeclared)
       const former = keys.find((key) => mayBeSame(siblings.undeclared[key], initial))
-      if (former !== undefined && keys.length <= topLevel.length) throw this.#renameError([[former]], [path])
+      if (former !== undefined && keys.length <= added.length) throw this.#renameError([[former]], [path])
     }
-    const unknown = this.unexplainedIn(
-      this.#input,
-      gaps.filter(({ mayBeData }) => !mayBeData),
-    )
-    if (unknown.length === 0) return
-    throw this.#migrationError(
-      `lacks ${namesOf(unknown)}, and does not record whether a handler has deleted it`,
-      `${codeOf(unknown[0]!)} ??= initialValue`,
-      'Omit the assignment if the field may be absent',
-    )
   }
 
   /** The declared fields that `value` lacks, although the record does not show whether a handler has deleted them. */
-  unexplainedIn(value: unknown, gaps = this.changes.gaps): Path[] {
+  unexplainedIn(value: unknown): Path[] {
     // A nested object that is empty or has other keys is a dictionary, or another variant.
     const isRecord = ({ path, siblings }: Gap) =>
       path.length === 1 || (siblings.declared > 0 && Object.keys(siblings.undeclared).length === 0)
-    const unknown = gaps.filter((gap) => !gap.isAdded && isRecord(gap))
+    const unknown = this.changes.gaps.filter((gap) => !gap.isAdded && isRecord(gap))
     return unknown.map(({ path }) => path).filter((path) => lacks(value, path))
   }
 
   #renameError(former: readonly Path[], added: readonly Path[]): Error {
     const [from, to] = [codeOf(former[0]!), codeOf(added[0]!)]
-    return this.#migrationError(
-      `lacks ${namesOf(added)} and has the undeclared ${namesOf(former)}, so a field may have been renamed`,
-      `${to} = ${from}; delete ${from}`,
-      'Omit the assignment if the fields are unrelated',
-    )
-  }
-
-  #migrationError(finding: string, statements: string, note: string): Error {
+    const finding = `lacks ${namesOf(added)} and has the undeclared ${namesOf(former)}, so a field may have been renamed`
     const version = this.record.version + 1
-    const migrate = `migrate(state, from) { if (from < ${version}) { ${statements} } return state }`
+    const migrate = `migrate(state, from) { if (from < ${version}) { ${to} = ${from}; delete ${from} } return state }`
     return invalidState(
-      `the stored state of ${this.owner} ${finding}. ${UNCHANGED} you deploy version: ${version}, ${migrate}. ${note}`,
+      `the stored state of ${this.owner} ${finding}. ${UNCHANGED} you deploy version: ${version}, ${migrate}. Omit the assignment if the fields are unrelated`,
     )
   }
 }

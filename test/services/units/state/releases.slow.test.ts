@@ -1,7 +1,8 @@
 /** What a release that changes the declaration does to stored states. */
 import { describe, expect, it, vi } from 'vitest'
 import { z } from 'zod'
-import { dispatch, json, jsonCodec, message, on } from '../../../../src/index.js'
+import { json, jsonCodec } from '../../../../src/index.js'
+import { writeRecord } from '../../../../src/services/units/state/stored-record.js'
 import { app, type Options, type State, set } from './app.js'
 
 const RENAMED = 'may have been renamed'
@@ -141,35 +142,30 @@ describe('a record that cannot show deletions', () => {
   /** Writes JSON without metadata, as a hand-written snapshot does. */
   const bare = { state: {}, schema: { ...jsonCodec(), name: 'bare' } }
 
-  it('is refused without a declared field, until the version rises', async () => {
-    const { call, read, deploy } = await app(bare)
-    await call(set({ limits: { monthly: 1 } }))
-    const state = { limits: { monthly: 9, daily: 2 } }
-    await deploy({ state })
-    await expect(read()).rejects.toThrow('state.limits.daily ??= ')
-    await deploy({ state, version: 1 })
-    expect(await read()).toEqual({ limits: { monthly: 1 } })
-  })
-
-  it.each<[string, boolean, (state: State, value: State) => unknown]>([
-    ['deletes it', true, (state) => delete state.limits.daily],
-    ['clears it', true, (state) => (state.limits.daily = undefined)],
-    ['deletes entries', true, ({ limits }, name) => delete limits[name]],
-    ['assigns an object without it', true, (state) => (state.limits = { monthly: 1 })],
-    ['sets it', false, (state, cents) => (state.limits.daily = cents)],
-    ['assigns any object', false, (state, limits) => (state.limits = limits)],
-    ['assigns a copy', false, (state) => (state.limits = { ...state.limits, monthly: 1 })],
-    ['deletes other fields', false, (state, id) => delete state.limits.dailyNote && delete state.holds[id]],
-  ])('loads without a field only if a handler removes it: one that %s', async (_, loads, handler) => {
+  it('loads as it was stored without a declared field, and warns', async () => {
     const { call, read, deploy, events } = await app(bare)
     await call(set({ limits: { monthly: 1 } }))
-    const handle = dispatch<[State, Uint8Array, State]>(
-      on(message<State, State>('other'), handler as never),
-      on(message('read', { encoding: 'structured' }), (_, state) => state),
-    )
-    await deploy({ state: { limits: { monthly: 9, daily: 2 } }, handle })
-    if (!loads) return expect(read()).rejects.toThrow('state.limits.daily ??= ')
+    await deploy({ state: { limits: { monthly: 9, daily: 2 } } })
     expect([await read(), events]).toEqual([{ limits: { monthly: 1 } }, ['missing limits.daily']])
+    await call((state) => state.limits.monthly++)
+    await deploy({ state: { limits: { monthly: 9, daily: 2 } } })
+    expect(await read()).toEqual({ limits: { monthly: 2 } })
+  })
+
+  it('loads if a handler may have replaced one field with another', async () => {
+    const { call, read, deploy, events } = await app(bare)
+    await call(set({ sent: 'text' }))
+    await deploy({ state: { draft: '' } })
+    expect([await read(), events]).toEqual([{ sent: 'text' }, ['missing draft']])
+  })
+
+  it('is refused as renamed only if it shows, like those of 0.8.0, that the absent field is new', async () => {
+    const encode = (state: State) =>
+      writeRecord({ body: Buffer.from(JSON.stringify(state)), version: 0, deleted: [] })
+    const { call, read, deploy } = await app({ state: {}, schema: { ...bare.schema, encode } })
+    await call(set({ cents: 100 }))
+    await deploy({ state: { balance: 0 } })
+    await expect(read()).rejects.toThrow(RENAMED)
   })
 
   it('loads without a column that the row of an asynchronous function has gained', async () => {
@@ -178,8 +174,6 @@ describe('a record that cannot show deletions', () => {
     const row = { email: 'a', phone: '1' }
     await deploy({ state: async () => row })
     expect(await read()).toEqual({ email: 'a' })
-    await deploy({ state: async () => ({ ...row, limit: 100 }) })
-    await expect(read()).rejects.toThrow('state.limit ??= ')
   })
 
   it('loads with a dictionary, another variant, or a schema that decides', async () => {
@@ -192,8 +186,6 @@ describe('a record that cannot show deletions', () => {
     const schema = z.looseObject({ a: z.number(), b: z.number().optional() })
     await deploy({ state: { ...state, a: 1, b: 2 }, schema })
     expect([await read(), events]).toEqual([{ ...saved, a: 1 }, ['missing b']])
-    await deploy({ state: { step: {}, stock: {} } })
-    await expect(read()).rejects.toThrow(RENAMED)
   })
 })
 
