@@ -150,7 +150,7 @@ const DISTURBANCES: Record<string, Disturbance> = {
   },
 }
 
-const OF_THE_NETWORK: Record<string, Disturbance> = {
+const OF_ALL_NODES: Record<string, Disturbance> = {
   'a delay of 3.6 s on all links, as TCP makes of an outage of 2 s': async (test) => {
     test.network.clog('any', 'any', 3600)
     await test.advance(3600)
@@ -159,6 +159,22 @@ const OF_THE_NETWORK: Record<string, Disturbance> = {
     for (const node of test.nodes) test.cut(node)
     await test.advance(2000)
     test.heal()
+  },
+  'a join and a leave while every disk takes 2 s': async (test) => {
+    let isSlow = true
+    const nodes = [...test.nodes]
+    void (async () => {
+      while (isSlow) {
+        for (const node of nodes) test.failDisk(node, 'hung')
+        await test.sleep(2000)
+        for (const node of nodes) test.repairDisk(node)
+        await test.sleep(1)
+      }
+    })()
+    const joiner = await test.add({ setup: () => {} })
+    await test.advanceUntil(() => joiner.explain().authority?.voters === 4)
+    await test.advanceUntil(joiner.leave())
+    isSlow = false
   },
   '5% packet loss for a minute': async (test) => {
     test.network.loss('any', 'any', 0.05)
@@ -179,7 +195,7 @@ describe('nothing aborts, moves or fails', () => {
   for (const [role, index] of ROLES)
     test.each(Object.keys(DISTURBANCES))(`${role} has %s`, (name) => expectCalm(DISTURBANCES[name]!, index))
 
-  test.each(Object.keys(OF_THE_NETWORK))('%s', (name) => expectCalm(OF_THE_NETWORK[name]!, 0))
+  test.each(Object.keys(OF_ALL_NODES))('%s', (name) => expectCalm(OF_ALL_NODES[name]!, 0))
 
   test('the loop of the member that decides the quorum of two is blocked for 15 s', async () => {
     await using run = await serve(2, TEST_SEED)

@@ -12,11 +12,10 @@ import { aMember } from '../../support/members.js'
 export const LEASE_MS = 1000
 /** No time passes within one exchange, so a livelock would otherwise hang the test. */
 const INPUTS_MAX = 10_000
-const SETTINGS: Omit<AuthoritySettings, 'leaseMs' | 'longLeaseMs'> = {
+const SETTINGS: Omit<AuthoritySettings, 'leaseMs' | 'longLeaseMs' | 'hasFastFailover'> = {
   rule: MAJORITY,
   isDurable: true,
   hasArbiter: false,
-  hasFastFailover: false,
   isIndexBehind: () => false,
   lacksMemory: false,
   diskPast: () => ({}),
@@ -45,12 +44,16 @@ export class Voters {
   readonly hung = new Set<string>()
   /** The lease time that all members ask for. */
   leaseMs = LEASE_MS
+  /** Undefined: it equals `leaseMs`. */
+  longLeaseMs: number | undefined
+  /** The nodeIds of the members whose answers lack the fields of R5 and R7, as those of 0.8.0 do. */
+  readonly outdated = new Set<string>()
   /** The record of the latest index copy. */
   copying: AuthorityRecord | undefined
   nowMs = 0
 
   /** All machines start with the record `stored` on their disks. */
-  constructor(count = 5, stored?: AuthorityRecord) {
+  constructor(count = 5, stored?: AuthorityRecord, hasFastFailover = false) {
     this.members = Array.from({ length: count }, (_, at) => aMember(at + 1))
     this.machines = this.members.map(
       ({ nodeId }) =>
@@ -58,7 +61,8 @@ export class Voters {
           {
             ...SETTINGS,
             leaseMs: () => this.leaseMs,
-            longLeaseMs: () => this.leaseMs,
+            longLeaseMs: () => this.longLeaseMs ?? this.leaseMs,
+            hasFastFailover,
             isIndexBehind: () => this.failing.has(nodeId),
           },
           { id: nodeId, promisedTerm: stored?.term ?? 0, promisedTo: '', discarded: [], record: stored },
@@ -106,7 +110,8 @@ export class Voters {
           queue.push([to, { type: 'message', from, message: effect.message, ticket: at }])
         } else if (effect.type === 'reply' && effect.status !== undefined) {
           const target = this.late.has(nodeId) ? this.#held : queue
-          target.push([effect.ticket, { type: 'status', from, status: effect.status }])
+          const omitted = this.outdated.has(nodeId) && { quietMs: undefined, hasFastFailover: undefined }
+          target.push([effect.ticket, { type: 'status', from, status: { ...effect.status, ...omitted } }])
         } else if (effect.type === 'store' && !this.hung.has(nodeId))
           queue.push([at, { type: 'stored', isWritten: true }])
         else if (effect.type === 'copyIndex') this.copying = effect.record

@@ -15,10 +15,16 @@ interface Request {
   readonly arrivedAtMs: number
 }
 
+interface LastGrant {
+  readonly requestedAtMs: number
+  readonly leaseMs: number
+  readonly expiresAtMs: number
+}
+
 export class LeaseGrants {
   /** Requests that arrived before `round` began. A quorum that answers that round confirms them all. */
   #batch: { readonly round: number; readonly requests: ReadonlyMap<Uid, Request> } | undefined
-  readonly #granted = new Map<Uid, { readonly requestedAtMs: number; readonly expiresAtMs: number }>()
+  readonly #granted = new Map<Uid, LastGrant>()
   #holders: ReadonlyMap<Uid, Voter> = new Map()
   #revocations: ReadonlyMap<Uid, Revocation> = new Map()
   #leaseMs = 0
@@ -73,11 +79,15 @@ export class LeaseGrants {
     return this.#granted.get(uid)?.expiresAtMs ?? this.earlierExpireAtMs
   }
 
-  /** True if the member has no lease of this term, or less than half of one. It is then served at once. */
+  /**
+   * True if the member has no lease of this term, less than half of one, or a shorter one, whose renewal would be
+   * overdue before the next round (R4). It is then served at once.
+   */
   isUrgent({ member: { uid }, status }: AnsweredPeer, leaseMs: number): boolean {
     if (status.isReleased || !this.#holders.has(uid)) return false
     const last = this.#granted.get(uid)
-    return last === undefined || status.sentAtMs - last.requestedAtMs > leaseMs / 2
+    if (last === undefined) return true
+    return status.sentAtMs - last.requestedAtMs > (last.leaseMs < leaseMs ? 0 : leaseMs / 2)
   }
 
   /** Takes the requests that have not been served yet, and starts the round that confirms them. */
@@ -101,6 +111,7 @@ export class LeaseGrants {
       if (since === undefined) continue
       this.#granted.set(to, {
         requestedAtMs,
+        leaseMs,
         expiresAtMs: Math.max(this.#lastGrantEndsAtMs(to), arrivedAtMs + expiryMs(leaseMs)),
       })
       const message = { type: 'grant', history: history.id, term, since, requestedAtMs, leaseMs } as const
