@@ -2,6 +2,7 @@
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../core/model/member-index.js'
+import type { Member } from '../../core/model/model.js'
 import { isSkeinError } from '../../errors.js'
 import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
@@ -64,16 +65,17 @@ export class OwnerRecords {
     this.#records.delete(unit)
   }
 
-  /** Whether an available member runs a unit of the group. Speed: it looks again only when the members change. */
-  hasOtherOwner(offer: Offer): boolean {
+  /** Whether another member is available, and with `offer`, runs a unit of that group. */
+  hasOtherMember(offer?: Offer): boolean {
     const { members, self } = this.runtime.cluster.state
-    const isAvailable = (unit: string) => {
-      const uid = ownerOf(this.directory.get(UNIT_PREFIX + unit))?.uid ?? self.uid
-      const member = uid === self.uid ? undefined : memberByUid(members, uid)
-      return member?.status === 'up' && member.reachability === 'reachable'
-    }
+    const isAvailable = (member: Member | undefined) =>
+      member?.status === 'up' && member.reachability === 'reachable' && member.uid !== self.uid
+    if (offer === undefined) return members.some(isAvailable)
+    const runs = (unit: string) =>
+      isAvailable(memberByUid(members, ownerOf(this.directory.get(UNIT_PREFIX + unit))?.uid ?? self.uid))
+    // Speed: every shard of the group asks.
     if (this.#otherOwners.get(offer)?.members !== members)
-      this.#otherOwners.set(offer, { members, exist: unitsOf(offer).some(isAvailable) })
+      this.#otherOwners.set(offer, { members, exist: unitsOf(offer).some(runs) })
     return this.#otherOwners.get(offer)!.exist
   }
 

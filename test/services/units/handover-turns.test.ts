@@ -95,6 +95,18 @@ test.each([1, 3])('%d nodes that all shut down wait for no turn', async (nodes) 
   expect(all.seen.stops.at(-1)! - sinceMs).toBeLessThan(200)
 })
 
+test('a leaver stops waiting when its successor leaves too', async () => {
+  await using all = await shop({ shards: 160 })
+  const { test, first, seen } = all
+  const leaver = test.nodes[1]!
+  // Meanwhile, the coordinator revokes some shards.
+  leaver.beforeExit(() => test.sleep(100))
+  void leaver.shutdown()
+  await test.advanceUntil(() => seen.stops.length > 0)
+  void first.shutdown()
+  await test.advanceUntil(() => seen.stops.length >= 160, { timeoutMs: 500 })
+})
+
 test('shards wait at most 5 s for a successor that starts none', async () => {
   await using all = await shop()
   const { test, first, seen } = all
