@@ -131,11 +131,7 @@ export class AssociationTable<T, C> {
   }
 
   private assignUid(association: Association<T, C>, uid: Uid): void {
-    const link = this.links.get(uid)
-    association.uid = uid
-    association.linked = link !== undefined
-    association.protocolVersion = link?.protocolVersion ?? 0
-    if (link !== undefined) association.nodeId = link.nodeId
+    association.onIdentified(uid, this.links.get(uid))
     this.byUid.set(uid, association)
   }
 }

@@ -4,7 +4,7 @@
  */
 import type { Address, Uid } from '../../core/model/address.js'
 import { Deadline } from '../../time/deadlines.js'
-import type { DataLane } from '../transport.js'
+import type { DataLane, LinkDownReason } from '../transport.js'
 import type { Lane } from './lane.js'
 
 /** Why an association has ended. */
@@ -39,12 +39,6 @@ export class Association<T, C> {
   client!: C
   ordinary: Lane<T> | undefined
   large: Lane<T> | undefined
-  /** The control link is up. */
-  linked = false
-  /** The `protocolVersion` of the latest control link. 0 until this association has had one. */
-  protocolVersion = 0
-  /** The last control link failed, instead of being closed on purpose. */
-  hasLinkFailed = false
   /** Another process has taken its last name, so the association ends with its connections. */
   isDisplaced = false
   /** The data plane has requested a control link. */
@@ -59,10 +53,6 @@ export class Association<T, C> {
   ended: AssociationEnd | undefined
   /** When the control link is next redialled. Undefined unless a dial has failed since the last link. */
   gatedUntilMs: number | undefined
-  /** The last link or lane dial failed because this process ran out of file descriptors. */
-  lacksDescriptors = false
-  /** The error code, if the last dial failed along with the lookup of the peer's name. */
-  lookupFailure: string | undefined
   /** Set from a failed dial until the next connection. */
   dialFault: DialFault | undefined
   /** The one lane dial in flight. */
@@ -71,6 +61,11 @@ export class Association<T, C> {
   failures = 0
   /** The timer's total lag when the wait for a socket began. Infinite once the wait has been extended. */
   lagAtWaitStartMs = 0
+  #linked = false
+  #protocolVersion = 0
+  #hasLinkFailed = false
+  #lacksDescriptors = false
+  #lookupFailure: string | undefined
   /** Created lazily, because most associations never need them. */
   private lazyRetry: Deadline | undefined
   private lazyUnreachableDeadline: Deadline | undefined
@@ -83,6 +78,70 @@ export class Association<T, C> {
   ) {
     this.uid = uid
     this.address = address
+  }
+
+  /** The control link is up. */
+  get linked(): boolean {
+    return this.#linked
+  }
+
+  /** The `protocolVersion` of the latest control link. 0 until this association has had one. */
+  get protocolVersion(): number {
+    return this.#protocolVersion
+  }
+
+  /** The last control link failed, instead of being closed on purpose. */
+  get hasLinkFailed(): boolean {
+    return this.#hasLinkFailed
+  }
+
+  /** The last link or lane dial failed because this process ran out of file descriptors. */
+  get lacksDescriptors(): boolean {
+    return this.#lacksDescriptors
+  }
+
+  /** The error code, if the last dial failed along with the lookup of the peer's name. */
+  get lookupFailure(): string | undefined {
+    return this.#lookupFailure
+  }
+
+  /** The peer's incarnation is now known. `link` is its control link, if one is up. */
+  onIdentified(
+    uid: Uid,
+    link: { readonly nodeId: string; readonly protocolVersion: number } | undefined,
+  ): void {
+    this.uid = uid
+    this.#linked = link !== undefined
+    this.#protocolVersion = link?.protocolVersion ?? 0
+    if (link !== undefined) this.nodeId = link.nodeId
+  }
+
+  onLinkUp(nodeId: string, protocolVersion: number): void {
+    this.nodeId = nodeId
+    this.#linked = true
+    this.#protocolVersion = protocolVersion
+    this.gatedUntilMs = undefined
+    this.dialFault = undefined
+  }
+
+  onLinkDown(reason: LinkDownReason): void {
+    this.#linked = false
+    this.#hasLinkFailed = reason !== 'goodbye' && reason !== 'disconnected'
+    for (const lane of this.lanes()) lane.mayBeHalfOpen = true
+  }
+
+  /** The dial of the control link or of a lane has failed. */
+  onDialFailed(reason: string, lookupFailure: string | undefined): void {
+    this.#lacksDescriptors = reason === 'noDescriptors'
+    this.#lookupFailure = lookupFailure
+  }
+
+  /** A socket for a lane has connected, so the causes of earlier failures are gone. */
+  onLaneOpened(nodeId: string): void {
+    this.nodeId = nodeId
+    this.#lacksDescriptors = false
+    this.#lookupFailure = undefined
+    this.dialFault = undefined
   }
 
   /** The next lane dial. */

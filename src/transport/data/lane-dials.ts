@@ -120,8 +120,7 @@ export class LaneDials<T, C> {
     const lane = association?.laneOf(name)
     if (association === undefined || lane === undefined) return
     if (association.opening === lane) association.opening = undefined
-    association.lacksDescriptors = reason === 'noDescriptors'
-    association.lookupFailure = lookupFailure
+    association.onDialFailed(reason, lookupFailure)
     if (lane.socket === undefined) return this.planReopen(association)
     // A lane that stays quiet is dialled again, because the peer's name may get a new address at any time.
     lane.progress.owesRedial = true
