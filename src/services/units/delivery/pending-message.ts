@@ -39,9 +39,16 @@ export class Recipient implements Addressee {
 export class PendingMessage implements UnitMessage, Listed<PendingMessage> {
   readonly unit: string
   readonly entity: string | undefined
-  readonly idempotent: boolean
-  readonly headers: MessageHeaders | undefined
-  readonly signal: AbortSignal | undefined
+  /** `prepare` sets the fields from here to `signal`. */
+  id!: number
+  /** The unit's location when the message was accepted. */
+  place!: UnitLocation
+  frame!: Payload
+  bytes!: number
+  deadlineMs!: number
+  idempotent!: boolean
+  headers: MessageHeaders | undefined
+  signal: AbortSignal | undefined
   giveUp: (() => void) | undefined
   /** The receiver of the last attempt. */
   sentTo: Uid | undefined
@@ -57,21 +64,30 @@ export class PendingMessage implements UnitMessage, Listed<PendingMessage> {
   next: PendingMessage | undefined
 
   constructor(
-    readonly id: number,
     readonly to: Recipient,
     readonly type: MessageType | undefined,
-    readonly frame: Payload,
-    readonly bytes: number,
-    readonly deadlineMs: number,
-    options: Pick<PendingMessage, 'idempotent' | 'headers' | 'signal'>,
-    /** The unit's location when the message was accepted. */
-    readonly place: UnitLocation,
     readonly resolve: (answer: Uint8Array) => void,
     readonly reject: (error: unknown, maybeHandled: boolean) => void,
     readonly isOneWay: boolean,
   ) {
     this.unit = to.unit
     this.entity = to.entity
+  }
+
+  /** Adds what is known once the call has passed its checks. */
+  prepare(
+    id: number,
+    place: UnitLocation,
+    frame: Payload,
+    bytes: number,
+    deadlineMs: number,
+    options: Pick<PendingMessage, 'idempotent' | 'headers' | 'signal'>,
+  ): void {
+    this.id = id
+    this.place = place
+    this.frame = frame
+    this.bytes = bytes
+    this.deadlineMs = deadlineMs
     this.idempotent = options.idempotent
     this.headers = options.headers
     this.signal = options.signal

@@ -302,8 +302,10 @@ export class UnitMessages {
     if (turn !== undefined)
       return requestInTurn(turn, to, this.#request.bind(this, to), isType(given), given, value, options)
     return new Promise((resolve, reject) => {
-      if (!isType(given))
-        return this.#submit(to, undefined, given, resolve, reject, value as UnitRequestOptions | undefined)
+      if (!isType(given)) {
+        const pending = new PendingMessage(to, undefined, resolve, reject, false)
+        return this.#submit(pending, given, value as UnitRequestOptions | undefined)
+      }
       const type = typeOf(given)
       const decode = (answer: Uint8Array) => {
         try {
@@ -312,7 +314,7 @@ export class UnitMessages {
           reject(error)
         }
       }
-      this.#submit(to, type, payloadOf(type.input, value), decode, reject, options)
+      this.#submit(new PendingMessage(to, type, decode, reject, false), payloadOf(type.input, value), options)
     })
   }
 
@@ -330,21 +332,14 @@ export class UnitMessages {
       onSettled()
       this.#reportDeadLetter(to, bytes, error, maybeHandled)
     }
-    this.#submit(to, type, payload, onSettled, onFailed, options, true)
+    this.#submit(new PendingMessage(to, type, onSettled, onFailed, true), payload, options)
     if (refusal !== undefined) throw refusal.error
     isAccepted = true
     this.#unsettledSends += 1
   }
 
-  #submit(
-    to: Recipient,
-    type: MessageType | undefined,
-    payload: unknown,
-    resolve: PendingMessage['resolve'],
-    reject: PendingMessage['reject'],
-    options = NO_OPTIONS,
-    isOneWay = false,
-  ): void {
+  #submit(pending: PendingMessage, payload: unknown, options = NO_OPTIONS): void {
+    const { to, type, isOneWay } = pending
     try {
       const { clock, cluster } = this.#runtime
       const place = to.route.locate(this.#directory, cluster.state)
@@ -362,20 +357,7 @@ export class UnitMessages {
       if (hindrance?.refusal !== undefined)
         throw new SkeinError('ERR_SKEIN_INVALID_OPTION', hindrance.refusal)
       const deadlineMs = clock.nowMs() + timeoutMs + (hindrance?.extraMs ?? 0)
-      const id = ++this.#lastId
-      const pending = new PendingMessage(
-        id,
-        to,
-        type,
-        frame,
-        bytes,
-        deadlineMs,
-        checked,
-        place,
-        resolve,
-        reject,
-        isOneWay,
-      )
+      pending.prepare(++this.#lastId, place, frame, bytes, deadlineMs, checked)
       // A change of owner can resend the message at any time.
       if (pending.idempotent) pending.scope = new AsyncResource(SCOPE)
       if (signal !== undefined) this.#watchSignal(pending)
