@@ -1,4 +1,4 @@
-// An exhaustive model of the membership steps: Q1 to Q5 and Q8 in docs/internals/membership-protocol.md.
+// An exhaustive model of the membership steps: Q1 to Q5, Q8 and Q9 in docs/internals/membership-protocol.md.
 // The rules must hold in each row that says so. Each weakened variant must break one of the two checks.
 // Usage: membership [-v] [ROW]. ROW selects the rows with that text in their name, and -v prints counterexamples.
 // The rows named "deep" take minutes each, and run only if ROW selects them.
@@ -7,7 +7,7 @@
 // Each write goes into a pool, with all that its author knew. Any node may learn any write, at any time or never.
 // That covers delays, partitions and crashes. So the view of a node is only the least that it must know.
 // A step is atomic, because members acknowledge epochs in rising order, and an outbid leader does not act.
-// All joiners are admitted before the start. Each row runs under every strategy, or with disks under those of Q8.
+// Joiners are admitted before the start, except in rows with a `Stranger`. Each row runs under every strategy, or with disks under those of Q8.
 //
 // In every state, the steps that are possible next must pass two checks:
 //   One side:  no two of them have disjoint acks. So at most one side of a partition has a quorum.
@@ -48,6 +48,9 @@ enum Variant {
   IgnoresSilent,         // Q8: the disks count alone beside a member that announces nothing.
   SwitchesAtOnce,        // Q8: all voters count until that member is removed, and then the disks.
   RestartedStays,        // Q8: a side need not count the disks although that member has restarted.
+  LateBesideAbsent,      // Q9: a late restart counts beside absent voters, as a quick one does.
+  LateSkipsJoiners,      // Q9: the side needs no joiners.
+  PromotesStranger,      // Q9: a partial step promotes a joiner without the wait of Q7.
 };
 enum Strategy { Majority, MajorityJoinersLowest, Oldest, OldestEvenAlone, Referee, Static2, Static3, STRATEGIES };
 const char* STRATEGY_NAMES[] = {"majority", "majority, joiners lowest", "oldest", "oldest even alone", "referee", "static 2", "static 3"};
@@ -57,6 +60,8 @@ enum Feature {
   SilentExits = 4,  // An exiting member falls silent.
   MixedSteps = 8,   // One node, each in turn, takes only full steps.
   GossipAcks = 16,  // Every ack brings its sender's state, as in a small cluster. Otherwise it is only a digest.
+  AnyMarks = 32,    // A restarted process may have known of any mark: by a command, or because the time limit of Q9 fails.
+  Stranger = 64,    // The last joiner is unknown until a full step admits and promotes it.
 };
 struct Row {
   const char* name;
@@ -81,12 +86,14 @@ bool tracksLeaders() { return (has(GossipAcks) && !is(FullSteps) && !is(JointOnl
 
 // LED holds only the leaders whose steps commit a voter. A real node knows of more, and so skips fewer tests.
 // DOWNED holds the members that were removed without an exit confirmation.
-enum Field { UP, COMMITTED, MARKED, EXITING, EXITED, REMOVED, LED, DOWNED };
+// ADMITTED holds the stranger.
+enum Field { UP, COMMITTED, MARKED, EXITING, EXITED, REMOVED, LED, DOWNED, ADMITTED };
 constexpr Set get(View view, Field field) { return view >> NODES_MAX * field & 31; }
 constexpr View put(Field field, Set set) { return View(set) << NODES_MAX * field; }
 constexpr View removal(Set set) { return View(set) * 0b00001'00001'00001'00001'00001'00001'00001; }  // It outranks every status.
 constexpr Set votersOf(View view) { return get(view, UP) & ~get(view, EXITED); }
 constexpr bool hasOnlyFounder(View view) { return get(view, COMMITTED) == 1; }  // A removal ends this too.
+Set unknownIn(View view) { return has(Stranger) << (nodes - 1) & ~get(view, ADMITTED); }
 #define EACH_SUBSET(part, whole) for (Set part = (whole), more = 1; more; more = part, part = (part - 1) & (whole))
 #define EACH_NODE(n, set) for (Set rest = (set), n; n = std::countr_zero(rest), rest; rest &= rest - 1)
 
@@ -141,14 +148,15 @@ bool isQuorumOf(View view, Set voters, Set acks, bool skipsThirdTest) {
 }
 
 // Q4. `VotingMembers.hasQuorum` and `mayEndVotes`.
-bool hasWitnesses(View view, Set restarted, Set acks) {
-  Set voters = votersOf(view), committed = voters & get(view, COMMITTED);
-  Set lacking = (is(RestartSkipsJoiners) ? voters : all & ~get(view, EXITED)) & ~restarted & ~acks;
+bool hasWitnesses(View view, Set restarted, Set acks, bool isLate) {
+  Set voters = votersOf(view), committed = voters & get(view, COMMITTED), listed = all & ~get(view, EXITED) & ~unknownIn(view);
+  Set lacking = (is(RestartSkipsJoiners) || (isLate && is(LateSkipsJoiners)) ? voters : listed) & ~restarted & ~acks;
   if (!lacking) return true;
+  if (isLate && !is(LateBesideAbsent)) return false;  // Q9
   if (!committed && !is(NoneCommitted)) return false;
   if (!(restarted & voters) || is(RestartWithQuorum)) return true;
   if ((voters | lacking) != committed || lacking & get(view, MARKED)) return false;
-  Set away = restarted | lacking, joiners = all & ~get(view, EXITED) & ~voters;
+  Set away = restarted | lacking, joiners = listed & ~voters;
   auto isQuorum = [](Set members, Set here) { return mayBeEnough[members][members & here]; };
   EACH_NODE(n, is(RestartSkipsAnyVoter) ? 0 : lacking) if (isQuorum(voters, away & ~(1 << n))) return false;
   EACH_NODE(n, is(RestartBesideJoiners) ? 0 : joiners) if (isQuorum(voters | 1 << n, away)) return false;
@@ -165,8 +173,8 @@ struct State {
     pool.back() = view, std::ranges::sort(pool, std::greater());
   }
   // Drops the `changes` beyond `view` that none of the `others` can have received, and so can never arrive.
-  void dropLost(View changes, View view, Set others) {
-    for (View& write : pool) if (write & ~view & changes && !(others & ~get(write, REMOVED))) write = 0;
+  void dropLost(View changes, View view, Set others, Field barred = REMOVED) {
+    for (View& write : pool) if (write & ~view & changes && !(others & ~get(write, barred))) write = 0;
     std::ranges::sort(pool, std::greater());
   }
 };
@@ -188,7 +196,7 @@ struct Step {
   Set acks;
   View view;    // The leader's view when it acts.
   Set hidden;   // Promotions that a member knows of, and that its digest hides from the leader.
-  Set ended;    // Restarted joiners. The epoch must cover their marks.
+  Set ended;    // Restarted joiners, and under Q9 voters too. The epoch must cover their marks.
   bool isFull;  // Every voter without an ack must be marked.
 };
 
@@ -201,7 +209,8 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
       EACH_NODE(leader, acks & votersOf(merged)) {
         View own = has(GossipAcks) ? known : s.views[leader], acked = is(AnyView) ? own : known;
         View view = merged | put(MARKED, get(acked, MARKED)) | put(EXITING, get(own, EXITING)) | put(LED, get(own, LED));
-        if (own & ~view || acks & get(view, MARKED)) continue;
+        view |= put(ADMITTED, get(own, ADMITTED));
+        if (own & ~view || acks & (get(view, MARKED) | unknownIn(view))) continue;
         if (acked & ~view & (put(EXITED, all) | put(REMOVED, all))) continue;
         Set voters = votersOf(view), hidden = get(acked & ~view, UP);
         bool isFullOnly = is(FullSteps) || fullOnly >> leader & 1;
@@ -210,16 +219,18 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
         // Q2: the leader knows of every commitment if no former leader is missing. A downed member may have been one.
         Set missing = (get(view, LED) & ~acks & ~get(view, EXITED)) | (is(ForgetsLeaders) ? 0 : get(view, DOWNED));
         bool knowsAllCommits = tracksLeaders() && !isFull && !missing;
-        EACH_SUBSET(restarted, s.restarted & ~get(view, EXITED)) {
+        EACH_SUBSET(restarted, s.restarted & ~get(view, EXITED) & ~unknownIn(view)) {
           chooseCounting(view, leader, restarted);
           // A restart is proven only if the old process has had no time to mark a member of this side.
+          // Q9 must also hold if it has done so anyway.
           Set marked = 0;
           EACH_NODE(n, restarted) marked |= get(s.views[n], MARKED);
-          if (marked & acks || (!isFullOnly && !hasWitnesses(view, restarted, acks))) continue;
+          bool isLate = marked & acks;
+          if ((isLate && !has(AnyMarks)) || (!isFullOnly && !hasWitnesses(view, restarted, acks, isLate))) continue;
           bool countsJoiners = restarted & voters || !(voters & get(view, COMMITTED));
           if (acks & ~voters && !countsJoiners) continue;
           if (isQuorumOf(view, voters & ~restarted, acks, isFullOnly || knowsAllCommits))
-            found(Step{int(leader), acks, view, is(LeaveHides) ? 0 : hidden, is(RestartBeforeMark) ? 0 : restarted & ~voters, isFull});
+            found(Step{int(leader), acks, view, is(LeaveHides) ? 0 : hidden, is(RestartBeforeMark) ? 0 : isLate ? restarted : restarted & ~voters, isFull});
         }
       }
   }
@@ -229,7 +240,7 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
 template <class Emit> void outcomes(const State& s, const std::vector<View>& merges, const Step& step, View begun, Emit emit) {
   auto [leader, acks, view, hidden, ended, isFull] = step;
   bool removesUnmarked = has(SilentExits) && (is(FullSteps) || is(UnmarkedRemoval));
-  EACH_SUBSET(removed, all & ~acks & ~get(view, REMOVED))
+  EACH_SUBSET(removed, all & ~acks & ~get(view, REMOVED) & ~unknownIn(view))
     EACH_SUBSET(exiting, removesUnmarked ? votersOf(begun) & (acks | removed) : 0) {
       Set unmarked = removed & exiting;
       View start = begun | put(MARKED, (removed & ~exiting) | hidden | ended) | put(EXITING, exiting);
@@ -243,24 +254,28 @@ template <class Emit> void outcomes(const State& s, const std::vector<View>& mer
       bool mayPromote = !isFirstBatch || votersOf(concluded) == 1;
       EACH_SUBSET(promoted, mayPromote ? all & ~get(concluded, UP) & ~get(concluded, MARKED) & ~removed : 0) {
         bool needsFullStep = (promoted & fullOnly && !is(NoFallback)) || (promoted && is(RestartBesideJoiners));
+        View admitted = put(ADMITTED, promoted & unknownIn(0));
+        needsFullStep |= admitted && !is(PromotesStranger);
         View downed = tracksLeaders() ? put(DOWNED, removed & ~get(view, EXITED)) : 0;
-        View result = concluded | removal(removed) | downed | put(UP, promoted) | (needsFullStep ? lateMarks : 0);
+        View result = concluded | removal(removed) | downed | admitted | put(UP, promoted) | (needsFullStep ? lateMarks : 0);
         if (std::ranges::find(merges, result) != merges.end()) continue;
         State t = s;
         View led = tracksLeaders() && get(concluded & ~view, COMMITTED) ? put(LED, 1 << leader) : 0;
         // A mark takes `stableAfterMs`, so the proof of a restart also excludes marks made after the acks.
-        View learned = start | (has(Restarts) && (isFull || needsFullStep) ? lateMarks : 0);
+        View learned = start | admitted | (has(Restarts) && (isFull || needsFullStep) ? lateMarks : 0);
         EACH_NODE(n, acks) t.views[n] |= learned | led;
         // Nodes ignore gossip from marked members, except an exit confirmation. A member that has exited or is
         // removed cannot deliver their promotions either: `LostPromotions` in src/core/quorum.
         Set confirmed = get(view, EXITED) & ~get(view, REMOVED);  // The view has all that these knew.
         Set silenced = get(start, REMOVED) | (s.restarted & get(start, MARKED)) | confirmed;
         if (!hidden) t.dropLost(put(UP, all), view, all & ~acks & ~silenced);
+        // Nor can they deliver a removal, and an exit confirmation that downs a healthy member is dropped.
+        if (has(AnyMarks)) t.dropLost(put(REMOVED, all), view, all & ~acks & ~silenced, MARKED);
         if (row.silent) t.dropLost(put(REMOVED, row.silent), view, all & ~acks & ~(s.restarted & get(start, MARKED)));
         t.views[leader] = result | led, t.removed |= removed & ~unmarked, t.write(result | led);
         // A leader may promote joiners one by one on the same acks.
         if (!isFull && !needsFullStep && !isFirstBatch && std::popcount(promoted) > 1)
-          EACH_NODE(n, promoted) t.write(concluded | led | put(UP, 1 << n));
+          EACH_NODE(n, promoted) t.write(concluded | admitted | led | put(UP, 1 << n));
         emit(t);
       }
     }
@@ -273,10 +288,10 @@ template <class Emit> void successors(const State& s, Emit emit) {
   for (const Step& step : steps) {
     // Further acks only inform more nodes, so the smallest sets suffice.
     auto isSmaller = [&](const Step& t) { return t.leader == step.leader && t.view == step.view && t.ended == step.ended && t.acks != step.acks && !(t.acks & ~step.acks); };
-    if (!step.isFull && !has(SilentExits) && !is(RestartBesideJoiners) && std::ranges::any_of(steps, isSmaller)) continue;
+    if (!step.isFull && !has(SilentExits) && !is(RestartBesideJoiners) && !has(Stranger) && std::ranges::any_of(steps, isSmaller)) continue;
     View own = s.views[step.leader];
     for (View merged : merges)  // The epoch began in a view between the leader's own and the one in which it acts.
-      if (!((merged | own) & ~step.view) && !(own & ~merged & ~put(MARKED, all) & ~put(EXITING, all) & ~put(LED, all)))
+      if (!((merged | own) & ~step.view) && !(own & ~merged & ~put(MARKED, all) & ~put(EXITING, all) & ~put(LED, all) & ~put(ADMITTED, all)))
         outcomes(s, merges, step, merged | own, emit);
   }
   for (Feature end : {Exits, Restarts})
@@ -298,7 +313,9 @@ const char* violation(const State& s) {
     if (step.acks & ~get(step.view, EXITING)) possible |= 1u << step.acks;  // Exiting members have stopped their work.
   });
   EACH_NODE(one, possible) EACH_NODE(other, possible) if (!(one & other)) return sides[0] = one, sides[1] = other, "two sides";
-  EACH_NODE(one, possible) if (one & s.removed) return sides[0] = one, sides[1] = 0, "a removed member acts";
+  Set removed = has(AnyMarks) ? 0 : s.removed;  // A late restart undoes a removal that no running node knows of.
+  EACH_NODE(n, all & ~s.stopped) removed |= s.removed & get(s.views[n], REMOVED);
+  EACH_NODE(one, possible) if (one & removed) return sides[0] = one, sides[1] = 0, "a removed member acts";
   return nullptr;
 }
 
@@ -420,6 +437,17 @@ const Row ROWS[] = {
   {"Q8: the last silent member goes", true, Design, 4, 0, 4, GossipAcks | Exits | Restarts, 0b0100, 0b1000},
   {"Q8: the last two silent members go", true, Design, 5, 0, 3, GossipAcks | Restarts, 0b00100, 0b11000},
   {"Q8: a silent member joins", true, Design, 3, 1, 4, GossipAcks | Exits | Restarts, 0b0100, 0b1000},
+  {"Q9: no time limit", false, Design, 2, 1, 3, GossipAcks | Restarts | AnyMarks | Stranger},
+  {"Q9: a partial step promotes a stranger", false, PromotesStranger, 2, 1, 4, GossipAcks | Restarts | Stranger},
+  {"Q9: a voter may be away", false, LateBesideAbsent, 4, 0, 4, GossipAcks | Restarts | AnyMarks},
+  {"Q9: a joiner may be away", false, LateSkipsJoiners, 2, 2, 4, GossipAcks | Restarts | AnyMarks},
+  {"Q9: in time, with a stranger", true, Design, 2, 1, 20, GossipAcks | Exits | Restarts | Stranger},
+  {"Q9: in time, with a stranger", true, Design, 3, 1, 4, GossipAcks | Exits | Restarts | Stranger},
+  {"Q9: in time, with a stranger", true, Design, 2, 2, 4, GossipAcks | Exits | Restarts | Stranger},
+  {"Q9: in time, with a stranger", true, Design, 3, 1, 4, Restarts | Stranger},
+  {"Q9: any marks, no stranger", true, Design, 4, 0, 5, Exits | Restarts | AnyMarks},
+  {"Q9: any marks, no stranger", true, Design, 3, 1, 4, GossipAcks | Exits | Restarts | AnyMarks},
+  {"Q9: any marks, no stranger", true, Design, 2, 2, 4, GossipAcks | Exits | Restarts | AnyMarks},
   {"deep: one joiner", true, Design, 3, 1, 5, Exits | Restarts},
   {"deep: one joiner of five", true, Design, 4, 1, 3, Exits | Restarts},
   {"deep: two joiners", true, Design, 2, 2, 5},
