@@ -22,6 +22,7 @@ import { Joining } from './join/joining.js'
 import { DeathWatch } from './leave/death-watch.js'
 import { DownRequests } from './leave/down-requests.js'
 import { ExitConfirmations } from './leave/exit-confirmations.js'
+import { LastContacts } from './leave/last-contacts.js'
 import { Leaving } from './leave/leaving.js'
 import { RestartDetection } from './leave/restart-detection.js'
 import { SelfQuarantine } from './leave/self-quarantine.js'
@@ -72,6 +73,7 @@ export class Components {
   readonly exitConfirmations: ExitConfirmations
   readonly lostPromotions: LostPromotions
   readonly staleYield: StaleYield
+  readonly lastContacts: LastContacts
   readonly restarts: RestartDetection
   readonly initialMembers: InitialMembers
   readonly view: PublishedView
@@ -125,6 +127,7 @@ export class Components {
     this.exitConfirmations = registry.add(new ExitConfirmations(context))
     this.lostPromotions = new LostPromotions(context.state, context.voters.rules)
     this.staleYield = new StaleYield(context.state)
+    this.lastContacts = registry.add(new LastContacts(context, (uid) => this.localSuspicions.hasHeard(uid)))
     this.restarts = registry.add(this.makeRestartDetection())
     this.initialMembers = registry.add(new InitialMembers(context, this.epochs))
     const isInFlux = () => this.rollCall.isOpen() || this.staleObservers.isPartitionHealing()
@@ -156,6 +159,7 @@ export class Components {
     this.epochs.lost(uid)
     this.joining.linkDown(uid)
     this.admission.linkDown(uid)
+    this.restarts.linkDown(uid)
     this.clusterMerge.linkDown(uid)
   }
 
@@ -203,6 +207,7 @@ export class Components {
       context,
       (uid) => this.localSuspicions.isWatching(uid),
       () => this.admission.waiting().map(({ peer }) => peer),
+      this.lastContacts,
     )
   }
 

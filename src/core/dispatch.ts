@@ -30,7 +30,7 @@ export function applyInput(components: Components, input: Input): void {
       return components.links.sendFailed(input.to)
     case 'suspicion':
       components.links.gossipPeers.healthChanged()
-      components.restarts.suspicion(input.uid, input.suspected)
+      components.restarts.suspicion(input.uid, input.suspected, input.silentMs)
       return components.localSuspicions.suspicion(input.uid, input.suspected, input.cause)
     case 'stalled':
       components.links.gossipPeers.healthChanged()
@@ -89,6 +89,7 @@ function linkUp(components: Components, peer: UniqueAddress, session: number): v
   if (components.links.peer(peer.uid) !== undefined) components.epochs.lost(peer.uid)
   components.links.up(peer, session)
   context.dials.linkUp(peer)
+  components.localSuspicions.heard(peer.uid)
   components.rollCall.ask(peer.uid)
   components.directProbes.linkUp(peer.uid)
   components.joining.linkUp(peer)
@@ -107,8 +108,10 @@ function receive(components: Components, from: Uid, message: Message): void {
   if (isDowned || components.quarantine.has(from)) return context.drop(from, 'removedIncarnation')
   const peer = components.links.peer(from)
   if (peer === undefined) return context.drop(from, 'staleSession')
+  components.localSuspicions.heard(from)
   switch (message.type) {
     case 'initJoin':
+      if (message.predecessor !== undefined) components.restarts.succeeds(peer, message.predecessor)
       components.joining.askedBy(from, message.isAboutToFound === true)
       return components.admission.initJoin(from)
     case 'initJoinAck':

@@ -119,7 +119,8 @@ export class Rules {
 
   /** Runs stages 2 to 4, or only the parts that read the `changed` inputs. */
   private act(changed: number): void {
-    const { context, selfQuarantine, epochs, downing, fence } = this.components
+    const { context, selfQuarantine, epochs, downing, fence, lastContacts } = this.components
+    lastContacts.observe()
     if (changed & (MEMBERS | VERDICTS | PRESENCES)) {
       this.participate()
       // Epochs matter to downing only while a member has a verdict.

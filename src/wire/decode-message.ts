@@ -73,7 +73,11 @@ function readMessage(root: Root): Message {
   const kind = root.kind()
   switch (kind) {
     case MessageKind.initJoin:
-      return { type: 'initJoin', ...(root.reply() && { isAboutToFound: true }) }
+      return {
+        type: 'initJoin',
+        ...(root.reply() && { isAboutToFound: true }),
+        ...optional('predecessor', readUid(root.above(), 'above')),
+      }
     case MessageKind.initJoinAck:
       return readAck(root, new DecodeTables(root))
     case MessageKind.initJoinNack:

@@ -67,7 +67,8 @@ const builder = new Builder(64 * 1024)
  */
 export function encodeMessage(message: Message): Uint8Array {
   const { type } = message
-  if ((type === 'initJoin' && !message.isAboutToFound) || type === 'follow' || type === 'unfollow') {
+  const isBareQuestion = type === 'initJoin' && !message.isAboutToFound && message.predecessor === undefined
+  if (isBareQuestion || type === 'follow' || type === 'unfollow') {
     if (!fieldlessCache.has(type)) fieldlessCache.set(type, encode(message))
     return fieldlessCache.get(type) as Uint8Array
   }
@@ -83,7 +84,10 @@ function encode(message: Message): Uint8Array {
   const tables = new EncodeTables()
   switch (message.type) {
     case 'initJoin':
-      return finish(builder, message.type, () => Root.addReply(builder, message.isAboutToFound === true))
+      return finish(builder, message.type, () => {
+        Root.addReply(builder, message.isAboutToFound === true)
+        addAbove(message.predecessor)
+      })
     case 'follow':
     case 'unfollow':
       break

@@ -127,7 +127,7 @@ describe('inputs', () => {
         { type: 'linkDown', uid: PEER, session: 3 },
         { type: 'dialFailed', address: ADDRESS, isRefused: true },
         { type: 'dialFailed', address: ADDRESS, isRefused: false, isAnswered: true },
-        { type: 'suspicion', uid: PEER, suspected: true, cause: 'silence' },
+        { type: 'suspicion', uid: PEER, suspected: true, cause: 'silence', silentMs: 4000 },
         { type: 'stalled', uid: PEER, stalled: true, loopAgeMs: 2500 },
         { type: 'identityChanged', expected: '01', actual, address: ADDRESS },
         { type: 'probed', uid: PEER, outcome: 'gone' },

@@ -102,6 +102,12 @@ describe('node 3 forwards a promotion by node 4', () => {
     expect(status(5)).toBe(expected)
   })
 
+  it('or the removal of a member that is not marked', () => {
+    const { did, status } = setUpWith([exiting, marked])
+    did(gossip({ members: [entry(2, { status: 'removed', cause: 'downed', origin: uid(4) })] }, 3))
+    expect(status(2)).toBe('up')
+  })
+
   it.each([
     [[], 'up'],
     [[promotion], 'joining'],

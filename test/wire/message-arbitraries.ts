@@ -206,6 +206,7 @@ export const messages: fc.Arbitrary<Message> = fc.oneof(
   fc.constantFrom<Message>(
     { type: 'initJoin' },
     { type: 'initJoin', isAboutToFound: true },
+    { type: 'initJoin', predecessor: '0123456789abcdef' },
     { type: 'initJoinAck' },
     { type: 'initJoinAck', founder: '62f3f95a000975ba' },
     {

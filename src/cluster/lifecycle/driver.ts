@@ -320,8 +320,10 @@ function inputOf(event: Exclude<TransportEvent, { type: 'message' }>): Input | u
     }
     case 'linkDown':
       return { type: 'linkDown', uid: event.uid, session: event.session }
-    case 'suspicion':
-      return { type: 'suspicion', uid: event.uid, suspected: event.suspected, cause: event.cause }
+    case 'suspicion': {
+      const { uid, suspected, cause, silentMs } = event
+      return { type: 'suspicion', uid, suspected, cause, silentMs }
+    }
     case 'identityChanged': {
       const { uid, nodeId, address } = event.actual
       return {

@@ -103,8 +103,7 @@ export class NodeLifecycle {
   }
 
   #catchUp(): void {
-    if (this.#unlisted !== undefined)
-      this.memory.update(lastMembersOf(this.#unlisted, this.#options.minMembers))
+    if (this.#unlisted !== undefined) this.#list(this.#unlisted)
     this.#unlisted = undefined
     this.#hasLostMember = false
   }
@@ -116,9 +115,12 @@ export class NodeLifecycle {
     // The members of a cluster that has yielded must not found it again.
     if (ending?.reason === 'yielded') return this.memory.update([], ending.next?.seeds)
     const state = this.#ports.state()
-    if (state === undefined) return
-    this.memory.update(
-      ending?.reason === 'left' ? othersOf(state) : lastMembersOf(state, this.#options.minMembers),
-    )
+    if (state !== undefined) this.#list(state, ending)
+  }
+
+  #list(state: ClusterState, ending?: Ending): void {
+    const members =
+      ending?.reason === 'left' ? othersOf(state) : lastMembersOf(state, this.#options.minMembers)
+    this.memory.update(members?.map((one) => (one.uid === state.self.uid ? { ...one, isSelf: true } : one)))
   }
 }

@@ -4,7 +4,7 @@
  * Rule numbers such as F1 refer to `docs/internals/rules.md`.
  */
 import type { Context } from '../context/context.js'
-import { type Address, addressKey, compareAddress, sameAddress } from '../model/address.js'
+import { type Address, addressKey, compareAddress, sameAddress, type Uid } from '../model/address.js'
 import { mix } from '../model/hash.js'
 import type { LastMember, MachineSettings } from '../model/settings.js'
 
@@ -68,6 +68,11 @@ export function chooseContacts(
 /** F5: remembered addresses are not dialled once all seeds have changed. */
 export function dialledMembers({ lastMembers, hasNewSeeds }: MachineSettings): readonly LastMember[] {
   return hasNewSeeds === true ? [] : lastMembers
+}
+
+/** The incarnation that last had this node's `dataDir`, if that was at another address. */
+export function movedPredecessor({ lastMembers, self }: MachineSettings): Uid | undefined {
+  return lastMembers.find(({ isSelf, address }) => isSelf && !sameAddress(address, self.address))?.uid
 }
 
 /** Every node draws the same sample. It goes by nodeId, because neighbouring addresses often fail together. */

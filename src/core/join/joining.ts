@@ -8,6 +8,7 @@
 import { type Context, earliest } from '../context/context.js'
 import { announcementOf } from '../convergence/announcement.js'
 import { ackTimeoutMs } from '../convergence/epoch-acks.js'
+import { movedPredecessor } from '../founding/contacts.js'
 import type { FormationTracker } from '../founding/formation-facts.js'
 import { FOUNDING_REASONS, Founding, type FoundingReason, type Peer } from '../founding/founding.js'
 import {
@@ -75,6 +76,7 @@ export class Joining {
   private refusedMs: number | undefined
   /** Earlier targets, and when each was last heard. They may still admit this node. */
   private readonly formerTargets = new Map<Uid, number>()
+  private readonly predecessor: Uid | undefined
   /** The time from which `joinTimeoutMs` counts. */
   private timeoutFromMs = 0
   /** The request includes the configuration digest. */
@@ -89,6 +91,7 @@ export class Joining {
     private readonly formation: FormationTracker,
   ) {
     this.context = context
+    this.predecessor = movedPredecessor(context.settings)
     this.founding = new Founding(context, this.linked)
     this.orphanedJoiner = new OrphanedJoiner(context, () => this.removed())
   }
@@ -190,6 +193,8 @@ export class Joining {
     const isAsked = !isMassJoiner || this.context.settings.lastMembers.length > 0
     if (this.phase === 'seeking' && isAsked) this.sendInitJoin(peer)
     else if (this.phase === 'asking' && peer.uid === this.target) this.sendJoinRequest()
+    // Any member may be the leader, which needs that proof.
+    else if (this.phase === 'asking' && this.predecessor !== undefined) this.sendInitJoin(peer)
   }
 
   /** The peer may be a seed that is listed under another name. Only a probe reports which node answers where. */
@@ -475,10 +480,15 @@ export class Joining {
   /** F1: asks whether the peer is a member. */
   private sendInitJoin(peer: Peer): void {
     if (++peer.unanswered > UNANSWERED_MAX) return
+    const { predecessor } = this
     // F3: only higher addresses defer.
     const isAboutToFound =
       this.founding.isCandidate && compareAddress(this.context.settings.self.address, peer.address) < 0
-    this.context.send(peer.uid, { type: 'initJoin', ...(isAboutToFound && { isAboutToFound }) })
+    this.context.send(peer.uid, {
+      type: 'initJoin',
+      ...(isAboutToFound && { isAboutToFound }),
+      ...(predecessor !== undefined && { predecessor }),
+    })
   }
 
   /** Repeats the request of a joiner whose admitting member failed before it could tell the others. */

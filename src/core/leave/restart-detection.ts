@@ -5,25 +5,26 @@
  *
  * For safety, both conditions must hold:
  * - Another incarnation answers at the member's address. A refused connection could be a firewall, so it
- *   counts only if the new incarnation asks to join from the same host.
+ *   counts only if the new incarnation asks to join from the same host. Or the new one has the old `dataDir`.
  * - This node heard the old incarnation so recently that it cannot have made a downing decision meanwhile.
+ *   A *quick* restart is far within that time. A *late* one is only just (`last-contacts.ts`), and counts for less.
  */
 
 import type { Context } from '../context/context.js'
 import { type Address, sameAddress, type Uid, type UniqueAddress } from '../model/address.js'
 import type { MemberEntry } from '../model/model.js'
+import type { Restart } from '../quorum/voting-members.js'
+import { LastContacts } from './last-contacts.js'
 import { HEARD_AGAIN_AFTER_MS, RECENTLY_HEARD_SHARE, RESTART_PROBE_INTERVAL_MS } from './timing.js'
 
 interface Probe {
   readonly sinceMs: number
+  readonly isQuick: boolean
   isRefused: boolean
   isAnswered: boolean
 }
 
 export class RestartDetection {
-  private readonly context: Context
-  private readonly isWatched: (uid: Uid) => boolean
-  private readonly joiners: () => readonly UniqueAddress[]
   /** When this node began to suspect each silent member. */
   private readonly silentSinceMs = new Map<Uid, number>()
   /**
@@ -34,18 +35,22 @@ export class RestartDetection {
   /** The default for `doubtedUntilMs`, after a pause before this node knew any members. */
   private allDoubtedUntilMs = Number.NEGATIVE_INFINITY
   /** Members whose restart is proven. Each loses its vote once it is also marked down and replaced. */
-  private readonly proven = new Set<Uid>()
+  private readonly proven = new Map<Uid, Restart>()
   /** Probes of replaced members' addresses, which find out what process answers there. */
   private readonly probes = new Map<Uid, Probe>()
+  /** For each linked node that has moved with its `dataDir`, the member that had it before. */
+  private readonly predecessors = new Map<Uid, Uid>()
 
   /** `joiners` returns the nodes that are waiting for admission at this node. */
-  constructor(context: Context, isWatched: (uid: Uid) => boolean, joiners: () => readonly UniqueAddress[]) {
-    this.context = context
-    this.isWatched = isWatched
-    this.joiners = joiners
-  }
+  constructor(
+    private readonly context: Context,
+    private readonly isWatched: (uid: Uid) => boolean,
+    private readonly joiners: () => readonly UniqueAddress[],
+    private readonly contacts = new LastContacts(context, () => false),
+  ) {}
 
-  suspicion(uid: Uid, suspected: boolean): void {
+  suspicion(uid: Uid, suspected: boolean, silentMs?: number): void {
+    this.contacts.suspicion(uid, suspected, silentMs)
     if (suspected) {
       if (!this.silentSinceMs.has(uid)) this.silentSinceMs.set(uid, this.heardMs(uid))
       this.doubtedUntilMs.delete(uid)
@@ -70,7 +75,23 @@ export class RestartDetection {
     const known = state.currentMember(expected)
     if (known === undefined || known.nodeId !== actual.nodeId || !sameAddress(known.address, actual.address))
       return
-    if (this.wasRecentlyHeard(expected)) this.proven.add(expected)
+    this.noteEnd(expected, this.wasRecentlyHeard(expected))
+  }
+
+  /** The peer has the `dataDir` of that incarnation. */
+  succeeds(peer: UniqueAddress, predecessor: Uid): void {
+    if (this.context.state.currentMember(predecessor)?.nodeId === peer.nodeId)
+      this.predecessors.set(peer.uid, predecessor)
+  }
+
+  linkDown(uid: Uid): void {
+    this.predecessors.delete(uid)
+  }
+
+  /** The member's process has ended. */
+  private noteEnd(uid: Uid, isQuick: boolean): void {
+    if (isQuick) this.proven.set(uid, 'quick')
+    else if (!this.proven.has(uid) && this.contacts.isBeforeDecision(uid)) this.proven.set(uid, 'late')
   }
 
   /** Handles a probe result. `gone` without a refused connection means that another incarnation answered. */
@@ -78,7 +99,7 @@ export class RestartDetection {
     const probe = this.probes.get(uid)
     if (probe === undefined) return
     probe.isAnswered = true
-    if (outcome === 'gone' && (!probe.isRefused || this.hasSuccessor(uid))) this.proven.add(uid)
+    if (outcome === 'gone' && (!probe.isRefused || this.hasSuccessor(uid))) this.noteEnd(uid, probe.isQuick)
   }
 
   private hasSuccessor(uid: Uid): boolean {
@@ -102,7 +123,7 @@ export class RestartDetection {
   }
 
   private wasRecentlyHeard(uid: Uid): boolean {
-    return this.isWatched(uid) && !this.isLongSilent(uid)
+    return this.isWatched(uid) && !this.isLongSilent(uid) && !this.contacts.mayHaveMarkedSelf(uid)
   }
 
   private isLongSilent(uid: Uid): boolean {
@@ -120,8 +141,9 @@ export class RestartDetection {
     const last = this.probes.get(uid)
     const isTooSoon =
       last !== undefined && (!last.isAnswered || nowMs < last.sinceMs + RESTART_PROBE_INTERVAL_MS)
-    if (isTooSoon || !this.wasRecentlyHeard(uid)) return
-    this.probes.set(uid, { sinceMs: nowMs, isRefused: false, isAnswered: false })
+    const isQuick = this.wasRecentlyHeard(uid)
+    if (isTooSoon || !(isQuick || this.contacts.isBeforeDecision(uid))) return
+    this.probes.set(uid, { sinceMs: nowMs, isQuick, isRefused: false, isAnswered: false })
     this.context.emit({ type: 'probe', uid, address })
   }
 
@@ -131,6 +153,7 @@ export class RestartDetection {
    */
   discardEvidence(): void {
     this.proven.clear()
+    this.contacts.discardEvidence()
     this.context.voters.forgetRestarts()
     const untilMs =
       this.context.nowMs + Math.max(HEARD_AGAIN_AFTER_MS, this.context.settings.downing.stableAfterMs)
@@ -154,6 +177,13 @@ export class RestartDetection {
 
   evaluate(): void {
     const { state } = this.context
+    // Only once it is replaced, so that the copy of a running member's disk leaves no proof behind.
+    for (const [successor, uid] of this.predecessors) {
+      const member = state.currentMember(uid)
+      if (member === undefined) this.predecessors.delete(successor)
+      else if (this.isReplaced(member) && this.needsProof(member))
+        this.noteEnd(uid, this.wasRecentlyHeard(uid))
+    }
     if (this.context.count('down') > 0)
       for (const member of this.context.memberCounts().notUp)
         if (this.isReplaced(member) && this.needsProof(member) && !this.proven.has(member.uid))
@@ -161,11 +191,11 @@ export class RestartDetection {
     for (const uid of this.probes.keys()) if (state.currentMember(uid) === undefined) this.probes.delete(uid)
     for (const uid of this.silentSinceMs.keys())
       if (state.currentMember(uid) === undefined) this.silentSinceMs.delete(uid)
-    for (const uid of this.proven) {
+    for (const [uid, restart] of this.proven) {
       const member = state.currentMember(uid)
       if (member === undefined) this.proven.delete(uid)
       else if (this.isReplaced(member)) {
-        this.context.voters.noteRestart(uid)
+        this.context.voters.noteRestart(uid, restart)
         this.proven.delete(uid)
       }
     }

@@ -24,3 +24,11 @@ export const RESTART_PROBE_INTERVAL_MS = 1000
  * takes, whatever `stableAfterMs` is.
  */
 export const HEARD_AGAIN_AFTER_MS = 10_000
+
+// last-contacts.ts
+
+/** The assumed bound on the delay of a heartbeat, and of a suspicion that a member had when it sent one. */
+export const CONTACT_MARGIN_MS = 1500
+
+/** Monotonic clocks differ in rate by at most 2%. */
+export const CLOCK_RATE_SHARE = 0.98

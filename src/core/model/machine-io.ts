@@ -33,6 +33,8 @@ export type Input =
       readonly uid: Uid
       readonly suspected: boolean
       readonly cause: 'silence' | 'gone'
+      /** The time since the peer's last heartbeat, if it is known. */
+      readonly silentMs?: number
     }
   | { readonly type: 'stalled'; readonly uid: Uid; readonly stalled: boolean; readonly loopAgeMs: number }
   | {

@@ -15,9 +15,9 @@ import type {
 export type Message =
   /**
    * Asks whether the receiver can admit a joiner. With `isAboutToFound`, the sender will form a cluster
-   * shortly unless it hears of one.
+   * shortly unless it hears of one. `predecessor` had the sender's `dataDir` at another address, and so has ended.
    */
-  | { readonly type: 'initJoin'; readonly isAboutToFound?: boolean }
+  | { readonly type: 'initJoin'; readonly isAboutToFound?: boolean; readonly predecessor?: Uid | undefined }
   /**
    * The sender can admit joiners. A reply to `initJoin` has `founder`, which distinguishes clusters. Without
    * `founder`, the message is a `ClusterCard`, by which two clusters decide on a merge.

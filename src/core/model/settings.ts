@@ -38,6 +38,8 @@ export interface LastMember {
   readonly uid?: Uid
   /** It was still joining, or a member earlier: it is dialled, but does not count as a contact (F2). */
   readonly isFormer?: boolean
+  /** The incarnation that wrote the list. */
+  readonly isSelf?: boolean
 }
 
 export interface MachineSettings extends IdentityRules {

@@ -3,7 +3,8 @@
  *
  * A side that ends a vote by a restart needs every other member as a witness, except those that have confirmed
  * their exit. But such a member runs for a few more seconds. It may still receive a promotion from the restarted
- * leader, and forward it after the step. The promoted member could then count as a second quorum.
+ * leader, and forward it after the step. The promoted member could then count as a second quorum. The removal of
+ * a member that is not marked here could split this side likewise (Q9).
  *
  * `dispatch.ts` checks each gossip delta here. A member that stays may still deliver the same promotion.
  */
@@ -22,7 +23,7 @@ export class LostPromotions {
     private readonly rules: StepRules,
   ) {}
 
-  /** Whether to drop the delta, because its sender is departing and forwards a promotion by a marked member. */
+  /** Whether to drop the delta, because its sender is departing and forwards such a change by a marked member. */
   rejects(sender: MemberEntry, { members }: Delta): boolean {
     if (this.ignored.includes(sender.uid)) return true
     // A marked member is heard only with its exit confirmation, after which it forwards nothing.
@@ -34,10 +35,12 @@ export class LostPromotions {
     return true
   }
 
-  private isLost({ uid, upNumber, origin }: MemberEntry): boolean {
+  private isLost({ uid, upNumber, cause, origin }: MemberEntry): boolean {
     const { state } = this
-    const isPromotion = upNumber > 0 && state.currentMember(uid)?.upNumber === 0
-    return isPromotion && hasReached(state.members.get(origin), 'down')
+    const known = state.currentMember(uid)
+    const isPromotion = upNumber > 0 && known?.upNumber === 0
+    const isRemoval = cause === 'downed' && known !== undefined && known.status !== 'down'
+    return (isPromotion || isRemoval) && hasReached(state.members.get(origin), 'down')
   }
 }
 

@@ -23,6 +23,9 @@ import { sameView, type ViewDigests, viewDigestsOf } from './view-digest.js'
 
 type Reached = (uid: Uid) => boolean
 
+/** Q9: a `late` restart ends a vote only on a side that has every other member. */
+export type Restart = 'quick' | 'late'
+
 interface Voters {
   readonly all: readonly MemberEntry[]
   readonly committedCount: number
@@ -43,7 +46,7 @@ export class VotingMembers {
   ruleError: string | undefined
   private cachedViews: { readonly version: number; readonly digests: ViewDigests } | undefined
   /** Members that this node has found to be restarted (`restart-detection.ts`). */
-  private readonly restarted = new Set<Uid>()
+  private readonly restarted = new Map<Uid, Restart>()
   /** Incremented when `restarted` changes. */
   private restartsVersion = 0
   private count: { readonly version: number; readonly count: Voters } | undefined
@@ -108,10 +111,10 @@ export class VotingMembers {
   }
 
   /** Treats a restart as an exit confirmation. This is local knowledge, and not part of the view. */
-  noteRestart(uid: Uid): void {
-    for (const known of this.restarted)
+  noteRestart(uid: Uid, restart: Restart = 'quick'): void {
+    for (const known of this.restarted.keys())
       if (this.state.currentMember(known) === undefined) this.restarted.delete(known)
-    this.restarted.add(uid)
+    if (this.restarted.get(uid) !== 'quick') this.restarted.set(uid, restart)
     this.restartsVersion++
   }
 
@@ -187,7 +190,10 @@ export class VotingMembers {
   private mayEndVotes(voters: readonly MemberEntry[], lacking: readonly MemberEntry[]): boolean {
     if ([...voters, ...lacking].some(({ uid }) => !this.state.committed.has(uid))) return false
     if (lacking.some(({ status }) => status === 'down')) return false
-    const away = [...this.restarted, ...lacking.map(({ uid }) => uid)]
+    const isLate = (uid: Uid) =>
+      this.restarted.get(uid) === 'late' && this.state.currentMember(uid) !== undefined
+    if ([...this.restarted.keys()].some(isLate)) return false
+    const away = [...this.restarted.keys(), ...lacking.map(({ uid }) => uid)]
     const isQuorumWithout = ({ uid }: MemberEntry) =>
       this.mayBeQuorum(voters, new Set(away.filter((one) => one !== uid)))
     if (lacking.some(isQuorumWithout)) return false
@@ -265,7 +271,7 @@ export class VotingMembers {
     if (this.count?.version === version) return this.count.count
     const { state } = this
     const { members, memberCounts } = state.counted()
-    const restarted = [...this.restarted].flatMap((uid) => state.currentMember(uid) ?? [])
+    const restarted = [...this.restarted.keys()].flatMap((uid) => state.currentMember(uid) ?? [])
     const others = new Set([...memberCounts.notUp, ...restarted].filter((member) => !this.counts(member)))
     const uids = [...others].map(({ uid }) => uid)
     const lists = voterLists(members)

@@ -31,6 +31,8 @@ const FLAPPING_SHARE_MAX = 0.25
 const OBSERVERS_FEW = 3
 
 interface PeerHealth {
+  /** A link has opened or a message has arrived since this node began to watch the peer. */
+  wasHeard: boolean
   /** The failure detector misses the peer's heartbeats. */
   silent: boolean
   readonly damping: FlapDamping
@@ -205,6 +207,7 @@ export class LocalSuspicions {
       if (entry === undefined) continue
       this.watched.set(uid, entry.address)
       this.peers.set(uid, {
+        wasHeard: false,
         silent: false,
         damping: new FlapDamping(),
         flapMs: undefined,
@@ -269,6 +272,15 @@ export class LocalSuspicions {
   /** The peers whose heartbeats are missing, even if no row says so yet. */
   silentPeers(): readonly Uid[] {
     return [...this.peers].flatMap(([uid, { silent }]) => (silent ? uid : []))
+  }
+
+  heard(uid: Uid): void {
+    const health = this.peers.get(uid)
+    if (health !== undefined) health.wasHeard = true
+  }
+
+  hasHeard(uid: Uid): boolean {
+    return this.peers.get(uid)?.wasHeard ?? false
   }
 
   isWatching(uid: Uid): boolean {

@@ -19,6 +19,7 @@ export function membersFileIn(dataDir: string, cluster: string, onFault: OnFault
 
 interface LastMember extends Pick<UniqueAddress, 'nodeId' | 'address'> {
   readonly isFormer?: boolean
+  readonly isSelf?: boolean
   readonly uid?: string
   /** A configured seed, not a member. Its nodeId is empty. */
   readonly isSeed?: boolean
@@ -128,7 +129,7 @@ function textOf(members: readonly LastMember[], cluster: string): string {
   const entriesOf = (isFormer: boolean) =>
     members
       .filter((member) => member.isSeed !== true && (member.isFormer ?? false) === isFormer)
-      .map(({ nodeId, address, uid }) => ({ nodeId, address: formatAddress(address), uid }))
+      .map(({ nodeId, address, uid, isSelf }) => ({ nodeId, address: formatAddress(address), uid, isSelf }))
   // Former members have their own key, so that they do not count as members.
   const former = entriesOf(true)
   const seeds = members.flatMap(({ isSeed, address }) => (isSeed === true ? formatAddress(address) : []))
@@ -165,10 +166,10 @@ function membersIn(text: string, cluster: string): readonly LastMember[] | strin
 
 function memberOf(member: unknown): LastMember | undefined {
   if (!isObject(member)) return undefined
-  const { nodeId, address: text, uid } = member
+  const { nodeId, address: text, uid, isSelf } = member
   const address = typeof text === 'string' ? parseAddress(text) : undefined
   if (typeof nodeId !== 'string' || address === undefined) return undefined
-  return { nodeId, address, ...(isUid(uid) && { uid }) }
+  return { nodeId, address, ...(isUid(uid) && { uid }), ...(isSelf === true && { isSelf }) }
 }
 
 function isObject(value: unknown): value is Readonly<Record<string, unknown>> {

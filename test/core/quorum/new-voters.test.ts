@@ -152,6 +152,15 @@ describe('Q4: lost witnesses', () => {
     expect(s.hasQuorum(1, 4)).toBe(hasQuorum)
   })
 
+  it('Q9: a late restart ends a vote only if the side has every other member', () => {
+    const s = new AnnouncedScene(3)
+    s.move(2, 'down', { downReason: 'replaced' })
+    s.context.voters.noteRestart(uid(2), 'late')
+    expect(s.hasQuorum(1)).toBe(false)
+    s.restart(3)
+    expect(s.hasQuorum(1)).toBe(true)
+  })
+
   it('the other side of that tie has no quorum', () => {
     const s = new AnnouncedScene(3, { self: peer(3) })
     s.restart(2)
