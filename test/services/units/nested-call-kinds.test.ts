@@ -1,6 +1,14 @@
 /** However a handler reaches another entity of its shard, the call succeeds while that shard moves. */
 import { describe, expect, test } from 'vitest'
-import { type Cluster, type EntityContext, type Sharded, text } from '../../../src/index.js'
+import {
+  type Cluster,
+  dispatch,
+  type EntityContext,
+  message,
+  on,
+  type Sharded,
+  text,
+} from '../../../src/index.js'
 import type { TestCluster } from '../../../src/subpaths/testing.js'
 import { testCluster } from '../../support/test-cluster.js'
 
@@ -136,4 +144,32 @@ test('a shard serves its other entities beside a hung handler, and still moves i
   expect(await test.advanceUntil(total(), { timeoutMs: 50 })).toBe('2')
   expect(await test.advanceUntil(left, { timeoutMs: 13_000 })).toMatchObject({ reason: 'left' })
   expect(await test.advanceUntil(total())).toBe('3')
+})
+
+test('an entity that restarts in a draining shard gets its message intact', async () => {
+  await using test = await testCluster({ nodes: 3 })
+  const [leaver, other, caller] = test.nodes
+  const add = message<number, number>('add')
+  const slow = message<void, void>('slow')
+  const declare = (node: Cluster) =>
+    node.sharded('sums', {
+      shards: 1,
+      state: { sum: 0 },
+      handle: dispatch(
+        on(add, (amount, state) => (state.sum += amount)),
+        on(slow, () => test.sleep(2000)),
+      ),
+    })
+  declare(leaver)
+  const sums = await caller.shardedProxy('sums', { shards: 1 })
+  const addToAll = (amount: number) =>
+    test.advanceUntil(Promise.all([1, 2, 3].map((n) => sums.entity(`sum-${n}`).request(add, n * amount))))
+  await addToAll(1)
+  declare(other)
+  sums.entity('busy').send(slow, undefined)
+  await test.advance(5)
+  const left = leaver.shutdown()
+  await test.advance(1000)
+  expect(await addToAll(10)).toEqual([11, 22, 33])
+  await test.advanceUntil(left)
 })

@@ -244,8 +244,10 @@ export class Entities {
     }
     refuseLate = turn.admit(id, refuseLate, this.stopping.signal)
     const resident = this.#residentOf(id)
-    const { mailbox, entity } = resident
-    const inPlace = mayUseInPlace && mailbox.isIdle ? inPlaceOf(entity?.handle) : undefined
+    const { mailbox, entity, instance } = resident
+    // Safety: the bytes are reused while the message waits for a restart.
+    const startsAtOnce = mailbox.isIdle && instance?.mustRestart === false
+    const inPlace = mayUseInPlace && startsAtOnce ? inPlaceOf(entity?.handle) : undefined
     const message = inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
     const handle = () => this.#answer(resident, turn, message, refuseLate, headers, inPlace)
     const result = turn.unlessCycle(mailbox.message(message.length, refuseLate, handle, message))
