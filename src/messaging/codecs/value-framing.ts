@@ -93,12 +93,16 @@ export class ValueFinder {
 
   #collect(part: Uint8Array, length: number): void {
     const size = this.#filled + part.length
-    if (this.#partial.length < size) {
-      const grown = new Uint8Array(Math.min(length, Math.max(size, 2 * this.#partial.length)))
-      grown.set(this.#partial.subarray(0, this.#filled))
-      this.#partial = grown
+    // Speed: the first part stays in its chunk, so a value in two parts needs only one buffer.
+    if (this.#filled === 0) this.#partial = part
+    else {
+      if (this.#partial.length < size) {
+        const grown = new Uint8Array(Math.min(length, Math.max(size, 2 * this.#partial.length)))
+        grown.set(this.#partial.subarray(0, this.#filled))
+        this.#partial = grown
+      }
+      this.#partial.set(part, this.#filled)
     }
-    this.#partial.set(part, this.#filled)
     this.#filled = size
     this.#at += part.length
   }
