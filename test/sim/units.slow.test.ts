@@ -23,7 +23,7 @@ function simulate(scenario: string, seeds: number) {
 
 it(`${SEEDS} seeds leave no unit or lock with two owners, or without one`, () => {
   const failures = simulate('units', SEEDS)
-  // Only the cause of `known-failures/leasesAreRenewed` may occur: the shortest lease, on the slowest network.
+  // Only an exception of G4 may occur: an election that outlasts the shortest lease, on the slowest network.
   for (const { seed, violation } of failures) {
     const { settings } = SCENARIOS['units']!.draw({ seed, nodesMin: 3, nodesMax: 7, faultsMs: 120_000 })
     const found = [violation.rule, settings.stableAfterMs <= 5000, settings.latencyMaxMs]

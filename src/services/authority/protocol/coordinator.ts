@@ -303,7 +303,9 @@ export class Coordinator {
     const byBase = new Map<AuthorityRecord | undefined, Accept>()
     const callOf = ({ status }: Peer): Accept => {
       if (isStampOf(status?.stamp, record)) return call
-      const base = this.#bases.find((one) => isStampOf(status?.stamp, one))
+      // Speed: a member whose answer missed the election probably has its base. If not, it is called again at once.
+      const isLate = status === undefined && this.committed === undefined
+      const base = isLate ? this.victory.base : this.#bases.find((one) => isStampOf(status?.stamp, one))
       const withPatch = byBase.get(base) ?? { ...call, patch: patchOf(record, base) }
       byBase.set(base, withPatch)
       return withPatch
