@@ -74,7 +74,8 @@ export class TestProcess {
   constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, contacts: Contacts) {
     this.machine = machine
     this.options = options
-    const seeds = addressList(1, CORE_LIMITS.seedsMax)(options.seeds ?? contacts.seeds, 'seeds')
+    const given = { ...contacts, ...options }.seeds ?? [machine.address]
+    const seeds = addressList(1, CORE_LIMITS.seedsMax)(given, 'seeds')
     this.isSeed = seeds.some((seed) => sameAddress(seed, machine.address))
     this.#network = world.network
     this.#clock = new ProcessClock(world.time)
