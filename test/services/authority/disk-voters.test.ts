@@ -85,6 +85,36 @@ test.each(['dgg', 'dddgg'])('V4: the disks of %s keep their votes when they all 
   expect(run.histories).toEqual(['firstStart'])
 })
 
+test('V4: in a stop of the whole cluster, the disks vote until the gateways have finished', async () => {
+  await using run = await deployLayout('dddgg')
+  const gateway = run.test.nodes[4]!
+  const { signal } = await run.lock(gateway)
+  await run.test.advance(3000)
+  const aborted: boolean[] = []
+  gateway.beforeExit(() => run.test.sleep(7000).then(() => void aborted.push(signal.aborted)))
+  await run.test.advanceUntil(Promise.all(run.test.nodes.map((node) => node.shutdown())))
+  expect(aborted).toEqual([false])
+})
+
+test.each(['dd', 'dddg'])(
+  'V4: the leavers of %s pass their votes to a disk that is cut off for a while',
+  async (layout) => {
+    await using run = await deployLayout(layout, { downing: keepMajority() })
+    const last = layout.lastIndexOf('d')
+    const [leavers, staying] = [run.test.nodes.slice(0, last), run.test.nodes[last]!]
+    await run.test.advance(3000)
+    for (const node of leavers) node.beforeExit(() => run.test.sleep(5000))
+    const left = Promise.all(leavers.map((node) => node.shutdown()))
+    await run.test.advance(300)
+    run.test.cut(staying)
+    await run.test.advance(8000)
+    run.test.heal()
+    await run.test.advanceUntil(left)
+    await run.lock(staying)
+    expect(factsOf(staying)?.voters).toBe(1)
+  },
+)
+
 test('a role decides instead of the disks', async () => {
   const each = (index: number) => (index === 0 ? DISKS : { ...NO_DISK, roles: ['judge'] })
   await using run = await deploy(4, { downing: keepMajority({ stableAfterMs, role: 'judge' }), each })

@@ -108,6 +108,9 @@ export class AuthorityMachine {
     // A stalled member is likely to recover, and the quorum with it.
     const isStalled = () => this.#view?.members.some(({ reachability }) => reachability === 'stalled')
     if (follower.wait?.cause === 'noLeases') return true
+    // Liveness: a candidate that was cut off reports this leaver as missing until it has its answer.
+    const missesSelf = follower.wait?.missing.some(({ nodeId }) => nodeId === this.#view?.self.nodeId)
+    if (missesSelf && follower.isListed) return false
     if (follower.wait !== undefined && follower.wait.reason !== 'members' && !isStalled()) return true
     return follower.isDismissed || (follower.lease.grant === undefined && !follower.isListed)
   }

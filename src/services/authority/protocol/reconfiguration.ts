@@ -109,14 +109,16 @@ function onlyDisksRemember(voters: readonly Voter[], context: Context): boolean 
   return (hasSeed(disks) && !hasSeed(others.map(({ member }) => member))) || !hasMemory(context, others)
 }
 
-/** V4: all members with disks have finished their work and are leaving. They exit with their votes. */
+/** V4: all members with disks, and all other leavers, have finished their work. The disks exit with their votes. */
 export function haveLastDisksFinished({ voters }: AuthorityRecord, context: Context): boolean {
   const { peers } = context
+  // Liveness: a disk that stays, but is unreachable now, needs these votes to take over.
   const hasFinished = (peer: Peer | undefined) =>
-    peer === undefined || !isInReach(peer) || peer.status?.isReleased
+    peer === undefined || peer.status?.isReleased || (!isInReach(peer) && peer.member.status !== 'up')
+  const staysWithoutDisk = ({ member, status }: Peer) => status?.isDurable === false && !isLeaver(member)
   return (
     voters.every(({ uid }) => hasFinished(peers.get(uid))) &&
-    peers.all.every((peer) => peer.status?.isDurable === false || hasFinished(peer)) &&
+    peers.all.every((peer) => staysWithoutDisk(peer) || hasFinished(peer)) &&
     onlyDisksRemember(voters, context)
   )
 }
