@@ -73,8 +73,9 @@ it('the counter survives a crash, a leave and a full restart', { timeout: 120_00
   const survivor = nodes[0]!
   await survivor.read(new RegExp(`^${owner} is unreachable$`))
   survivor.type('add')
-  await survivor.read(new RegExp(`^${owner} was removed \\(downed\\)$`))
-  await survivor.readCount(4)
+  // On a slow machine, the response can follow the removal.
+  const next = async () => (await survivor.read(/^visits = \d+|^\w was removed .*/))[0]
+  expect([await next(), await next()].sort()).toEqual([`${owner} was removed (downed)`, 'visits = 4'])
   expect(skein('members', '--agent', survivor.nodeId)).toContain('2 members')
   expect(skein('units', '--agent', survivor.nodeId)).toContain('counters')
 
