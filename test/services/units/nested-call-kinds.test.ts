@@ -134,6 +134,29 @@ test.each([
   await test.advanceUntil(Promise.all(placed), { timeoutMs: 4000 })
 })
 
+test.each([
+  { ms: 1500, timeoutMs: 5000, orders: 1 },
+  { ms: 7000, timeoutMs: 20_000, orders: 1 },
+  { ms: 3000, timeoutMs: 20_000, orders: 50 },
+])(
+  '$orders orders call their shard after $ms ms, in a shutdown of $timeoutMs ms',
+  async ({ ms, timeoutMs, orders }) => {
+    await using all = await shop((caller) =>
+      caller.test.sleep(ms).then(() => CALLS['its own shard']!(caller)),
+    )
+    const { test, leaver, order } = all
+    const placed = [order('first')]
+    await test.advance(5)
+    const left = leaver.shutdown({ timeoutMs })
+    while (placed.length < orders) {
+      placed.push(order(`order-${placed.length}`))
+      await test.advance(200)
+    }
+    await test.advanceUntil(Promise.all(placed))
+    expect(await test.advanceUntil(left)).toMatchObject({ reason: 'left' })
+  },
+)
+
 test('a shard serves its other entities beside a hung handler, and still moves in time', async () => {
   await using all = await shop(() => new Promise(() => {}))
   const { test, leaver, order, total } = all
@@ -173,3 +196,32 @@ test('an entity that restarts in a draining shard gets its message intact', asyn
   expect(await addToAll(10)).toEqual([11, 22, 33])
   await test.advanceUntil(left)
 })
+
+test.each([1000, 5000, 10_000])(
+  'a shutdown of %d ms saves the entities beside a hung handler',
+  async (timeoutMs) => {
+    await using test = await testCluster({ nodes: 3 })
+    const [leaver, other] = test.nodes
+    const count = message<void, number>('count')
+    const hang = message<void, void>('hang')
+    const declare = (node: Cluster) =>
+      node.sharded('counts', {
+        shards: 1,
+        autoSave: false,
+        state: { count: 0 },
+        handle: dispatch(
+          on(count, (_, state) => ++state.count),
+          on(hang, () => new Promise<void>(() => {})),
+        ),
+      })
+    await test.advanceUntil(declare(leaver).entity('idle').request(count))
+    const counts = declare(other)
+    counts
+      .entity('hung')
+      .request(hang)
+      .catch(() => {})
+    await test.advance(100)
+    await test.advanceUntil(leaver.shutdown({ timeoutMs }))
+    expect(await test.advanceUntil(counts.entity('idle').request(count))).toBe(2)
+  },
+)

@@ -6,7 +6,7 @@
  * - a request whose chain of callers names one of its turns, always;
  * - messages from members whose shards may drain too, until the entities' signal aborts;
  * - all messages while a request of its turns is overdue, because the chain ends at a lock or a plain handler;
- * - all messages while a handler outlasts the signal, because it may wait for something that skein cannot see.
+ * - all messages for a while if a handler outlasts the signal, because it may wait for something that skein cannot see.
  *
  * The last rule can let in further slow handlers. They get twice the time before the next signal, so that the shard
  * becomes idle under constant load. `UnitSupervisor` counts the messages here, and `receiver.ts` asks.
@@ -14,9 +14,10 @@
 import type { ShellClock } from '../../../time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
 
-/** The handlers that ran when their signal aborted, and how long the shard may stay open for them. */
+/** The handlers that ran when their signal aborted, and how long the shard may stay open and may drain for them. */
 export interface Interrupted {
   readonly finished: Promise<unknown>
+  readonly openMs: number
   readonly limitMs: number
 }
 
@@ -33,7 +34,8 @@ export class Drain {
   /** `extended` waits only for the responses in `#admitted`. Then `closed` and `open` alternate. */
   #stage: 'first' | 'extended' | 'closed' | 'open' = 'first'
   #roundMs: number = UNIT_LIMITS.drainMs
-  #mayReopen = true
+  #mayOpen = true
+  #isHurried = false
   #inProgress = 0
   /** The unanswered requests of this shard's handlers, the oldest first. */
   readonly #requests = new Set<{ readonly sinceMs: number }>()
@@ -62,7 +64,7 @@ export class Drain {
 
   /** Whether the draining shard accepts a message from any sender now. */
   admitsAll(): boolean {
-    if (this.#stage !== 'first') return this.#stage === 'open'
+    if (this.#stage !== 'first') return this.#stage === 'open' && this.#mayOpen
     const [oldest] = this.#requests
     const isOverdue =
       oldest !== undefined && this.#clock.nowMs() - oldest.sinceMs >= UNIT_LIMITS.nestedRequestMs
@@ -102,9 +104,14 @@ export class Drain {
     })
   }
 
+  /** Further handlers might not finish within a shutdown, so the shard does not open after its signal. */
+  stayClosed(): void {
+    this.#mayOpen = false
+  }
+
   /** A shutdown needs its remaining time for the last snapshots, so the shard stops with its first signal. */
   hurry(): void {
-    this.#mayReopen = false
+    this.#isHurried = true
     if (this.hasInterrupted) this.#shard?.stop()
   }
 
@@ -117,15 +124,22 @@ export class Drain {
     const shard = this.#shard
     if (shard === undefined) return
     const { nestedRequestMs, drainMaxMs } = UNIT_LIMITS
-    const handlers = this.#mayReopen && this.#roundMs < drainMaxMs ? shard.interrupt() : undefined
+    const handlers = this.#isHurried ? undefined : shard.interrupt()
     if (handlers === undefined) return shard.stop()
+    const { finished, openMs, limitMs } = handlers
+    const isLastRound = this.#roundMs >= drainMaxMs
+    const closedMs = Math.min(nestedRequestMs, openMs)
     this.#stage = 'closed'
-    this.#after(Math.min(nestedRequestMs, handlers.limitMs), () => {
-      this.#stage = 'open'
-      this.#after(Math.max(0, handlers.limitMs - nestedRequestMs), () => shard.stop())
+    this.#after(closedMs, () => {
+      if (!isLastRound) this.#stage = 'open'
+      this.#after(openMs - closedMs, () => {
+        this.#stage = 'closed'
+        this.#after(limitMs - openMs, () => shard.stop())
+      })
     })
-    void handlers.finished.then(() => {
+    void finished.then(() => {
       if (!this.isOn) return
+      if (isLastRound) return shard.stop()
       this.#stage = 'closed'
       this.#roundMs *= 2
       this.#after(this.#roundMs, () => this.#interrupt())

@@ -51,7 +51,7 @@ export class ShardStop {
     this.#control = sharedController()
     this.#sinceMs = this.ports.clock.nowMs()
     control.abort(new SkeinError('ERR_SKEIN_ABORTED', `${this.shard.name} must stop on this node: it moves`))
-    return { finished, limitMs: Math.floor(this.#limitMs / 2) }
+    return { finished, openMs: Math.floor(this.#limitMs / 2), limitMs: Math.floor(0.9 * this.#limitMs) }
   }
 
   /** How long the stopping shard may still wait. A hung handler can use up the limit, so others get a tenth more. */

@@ -276,7 +276,8 @@ export class Entities {
     // Polling all idle entities of a busy node can take long, so the changes of messages do not wait for it.
     if (snapshotIdle === true && !collectsAll && !this.#isPolling)
       slow.push(this.#pollIdle((resident) => (touched.has(resident) ? undefined : collect(resident))))
-    const hasAll = slow.length === 0 || (await this.#waitBriefly(slow))
+    const hasAll =
+      slow.length === 0 || (await this.#waitBriefly(slow, isLast ? UNIT_LIMITS.lastStatesMs : turnMs))
     // Save each state as it arrives, because the node may exit first. The last save retries failures.
     const save = () => gate.saveAll('automatic')
     if (isLast && !hasAll) await Promise.allSettled([save(), ...slow.map((one) => one.then(save))])
@@ -324,9 +325,12 @@ export class Entities {
   }
 
   /** Waits briefly for the promises. Resolves with false if some are still pending. */
-  #waitBriefly(states: readonly Promise<unknown>[]): Promise<boolean> {
+  #waitBriefly(
+    states: readonly Promise<unknown>[],
+    limitMs: number = UNIT_LIMITS.entityTurnMs,
+  ): Promise<boolean> {
     const { clock, intervalMs } = this.#ports
-    const soonMs = Math.min(UNIT_LIMITS.entityTurnMs, intervalMs / UNIT_LIMITS.entityWaitShare)
+    const soonMs = Math.min(limitMs, intervalMs / UNIT_LIMITS.entityWaitShare)
     return new Promise((resolve) => {
       const timer = clock.schedule(soonMs, () => resolve(false))
       void Promise.allSettled(states).then(() => {
