@@ -57,6 +57,10 @@ export class ValueReader<T> implements AsyncIterableIterator<T> {
     return DONE
   }
 
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.return()
+  }
+
   /** A step that must wait: for earlier steps, for a chunk, or for its turn. */
   readonly #step = async (): Promise<IteratorResult<T>> => {
     const values = this.#values

@@ -34,6 +34,15 @@ function readerOf(chunks: AsyncIterable<Uint8Array>, read: (text: string) => unk
 const chunk = (...texts: string[]) => Buffer.concat(texts.map((text) => chunkOf(text)))
 
 describe('a reader of values', () => {
+  it('closes its stream at the end of `await using`', async () => {
+    const source = sourceOf([chunk('a'), chunk('b')])
+    {
+      await using reader = readerOf(source.values, (text) => text)
+      expect(await reader.next()).toEqual(step('a'))
+    }
+    expect(source.isClosed).toBe(true)
+  })
+
   it('answers overlapping calls in order, also if some values are validated later', async () => {
     const { values } = sourceOf([chunk('a', 'late', 'b'), chunk('', 'c')])
     const reader = readerOf(values, (text) => (text === 'late' ? Promise.resolve().then(() => text) : text))
