@@ -74,9 +74,9 @@ export class TestProcess {
   constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, contacts: Contacts) {
     this.machine = machine
     this.options = options
-    const given = { ...contacts, ...options }.seeds ?? [machine.address]
-    const seeds = addressList(1, CORE_LIMITS.seedsMax)(given, 'seeds')
-    this.isSeed = seeds.some((seed) => sameAddress(seed, machine.address))
+    const { seeds } = { ...contacts, ...options }
+    const isOwn = (seed: Address) => sameAddress(seed, machine.address)
+    this.isSeed = seeds === undefined || addressList(1, CORE_LIMITS.seedsMax)(seeds, 'seeds').some(isOwn)
     this.#network = world.network
     this.#clock = new ProcessClock(world.time)
     this.joined = this.#join(world, contacts)
