@@ -45,10 +45,17 @@ function moveLast(): void {
 
 /** The exit may have interrupted any code. An exception here would replace its cause and its exit code. */
 function succeeds(step: () => void): boolean {
+  const { exit } = process
   try {
+    // So would an abort listener that calls `process.exit()`. That call now ends only the listener.
+    process.exit = () => {
+      throw new Error('the process is already exiting')
+    }
     step()
     return true
   } catch {
     return false
+  } finally {
+    process.exit = exit
   }
 }

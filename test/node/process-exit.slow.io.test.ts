@@ -76,6 +76,12 @@ describe('a process', { timeout: 3 * WAIT_MS }, () => {
     expect([await run.code, run.lines]).toEqual([7, ['ready', 'exit true', 'exit true']])
   })
 
+  test('frees its lock and keeps its code if an abort listener exits too', async () => {
+    const run = await deploy({}, { how: 'exitOnAbort' })
+    await run.lock()
+    expect(await run.code).toBe(1)
+  })
+
   test('that survives its exit event closes its node', async () => {
     const run = await deploy({ transport: 'net' }, { how: 'survive' })
     await waitFor(() => run.lines.includes('closed'))
