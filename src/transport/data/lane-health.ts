@@ -21,6 +21,8 @@ export interface HealthPorts<T, C> {
   expectsAcks(association: Association<T, C>): boolean
   /** Whether the peer's silence is already known to the operator, or is of no concern. */
   isExcused(association: Association<T, C>): boolean
+  /** The checks without an ack after which a lane gets a new connection. */
+  redialTicks(): number
   redial(association: Association<T, C>, lane: Lane<T>): void
   queued(association: Association<T, C>, lane: Lane<T>): void
   /** The lane has stalled, or has recovered if its `progress.stall` is undefined. */
@@ -95,8 +97,8 @@ export class LaneHealth<T, C> {
   private onQuiet(association: Association<T, C>, lane: Lane<T>): void {
     const { progress } = lane
     progress.onQuietTick(lane.isOpen)
-    if (progress.quietTicks <= DATA_LIMITS.redialTicks)
-      progress.owesRedial = progress.quietTicks === DATA_LIMITS.redialTicks
+    const redialTicks = this.ports.redialTicks()
+    if (progress.quietTicks <= redialTicks) progress.owesRedial = progress.quietTicks === redialTicks
     progress.owesRedial &&= lane.isOpen
     if (progress.owesRedial) this.redialIfRoom(association, lane)
     if (progress.quietTicks < DATA_LIMITS.stallTicks) return
