@@ -44,6 +44,7 @@ async function savedAmong(before: string, after: string) {
   const claims = await Promise.all(UNITS.map((unit) => a.claim(unit)))
   const saveAll = async () => {
     await Promise.all(claims.map((claim) => claim.save(BYTES)))
+    await settled()
     return UNITS.map((unit) => a.store.holders!(unit)!.join(''))
   }
   await saveAll()
@@ -54,9 +55,24 @@ async function savedAmong(before: string, after: string) {
 describe('a new holder', () => {
   test('gets one unit at a time, and the others keep their holders', async () => {
     const { saveAll } = await savedAmong('ab', 'abc')
+    expect(await saveAll()).toEqual(['ab', 'ab', 'ab'])
     expect(await saveAll()).toEqual(['abc', 'ab', 'ab'])
     expect(await saveAll()).toEqual(['abc', 'abc', 'ab'])
     expect(await saveAll()).toEqual(['abc', 'abc', 'abc'])
+  })
+
+  test('delays no save while it takes its first copy', async () => {
+    const { saveAll, c } = await savedAmong('ab', 'abc')
+    const slow = gate<undefined>()
+    const write = c.disk.write.bind(c.disk)
+    const writes = vi
+      .spyOn(c.disk, 'write')
+      .mockImplementation((...all) => slow.passed.then(() => write(...all)))
+    for (let saves = 0; saves < 3; saves++) expect(await saveAll()).toEqual(['ab', 'ab', 'ab'])
+    expect(writes).toHaveBeenCalledOnce()
+    slow.open(undefined)
+    await settled()
+    expect((await saveAll())[0]).toBe('abc')
   })
 
   test.each([

@@ -43,6 +43,19 @@ export interface CommitterParts {
 export type Committed = Exclude<Decision<Write>, { action: 'fail' }>
 export type Stored = Extract<Committed, { action: 'acknowledge' }>
 
+/** A new holder that gets a save without delaying it (H3). */
+interface Trial {
+  readonly member: Member
+  /** Called once its write has succeeded or failed. */
+  onEnd(): void
+}
+
+export interface Places {
+  /** The possible holders, in order of preference. */
+  readonly others: readonly Member[]
+  readonly trial?: Trial
+}
+
 interface Save {
   readonly unit: string
   readonly meta: SnapshotMeta
@@ -76,6 +89,7 @@ interface Write extends DiskWrite {
   deadline: Deadline | undefined
   /** It was resent and has timed out. The link may carry smaller writes, but is too slow for this one. */
   hasTimedOut?: boolean
+  onEnd?: (() => void) | undefined
 }
 
 /** One timer for writes that have fallen behind the other disks at the same moment. */
@@ -96,7 +110,13 @@ export class Committer {
    * `members` are this node and then the possible holders, in order of preference. Rejects if no disk has stored
    * the save. Late writes continue in the background.
    */
-  commit(unit: string, meta: SnapshotMeta, update: Update, members: readonly Member[]): Promise<Committed> {
+  commit(
+    unit: string,
+    meta: SnapshotMeta,
+    update: Update,
+    members: readonly Member[],
+    trial?: Trial,
+  ): Promise<Committed> {
     return new Promise((resolve, reject) => {
       const self = members[0]!
       const fastestMs = Number.POSITIVE_INFINITY
@@ -116,6 +136,9 @@ export class Committer {
       save.latest = recordSince(save, meta.version - 1)
       if (this.parts.avoided.hasSlow) this.#passOverSlowDisks(save)
       this.#askMore(save)
+      if (trial === undefined) return
+      if (writeTo(trial.member, save.writes) === undefined) this.#ask(save, trial.member, 'trial')
+      writeTo(trial.member, save.writes)!.onEnd = trial.onEnd
     })
   }
 
@@ -302,7 +325,10 @@ export class Committer {
       }
       this.#advance(writes)
     } catch (error) {
-      for (const { save } of writes) save.reject(error)
+      for (const { save, onEnd } of writes) {
+        save.reject(error)
+        onEnd?.()
+      }
     }
   }
 
@@ -313,6 +339,7 @@ export class Committer {
     write.status = answer ? 'answered' : answer === null ? 'failed' : 'lost'
     if (answer?.later && (write.isLocal || isClaim(answer.later))) write.later = answer.later
     if (deadline !== undefined && --deadline.pending === 0) deadline.timer.cancel()
+    write.onEnd?.()
   }
 
   /** Starts the writes that these saves still need, and settles the saves that need not wait. */

@@ -1,18 +1,18 @@
 /**
  * Gives a new holder one unit of this node at a time (H3 in docs/internals/rules.md). Such a holder needs the unit's
- * full state, and the save waits for it. So after a join, the next saves of all units would queue at one disk.
+ * full state, and its process may have just started. So it gets that state as a trial write, which no save waits for.
  *
- * Safety: the other units keep saving to the holders in their index entries, so none loses a copy.
+ * Safety: the unit keeps saving to the holders in its index entry meanwhile, so it loses no copy.
  */
 import type { Member } from '../../../core/model/model.js'
 import type { SnapshotMeta } from '../model/backend.js'
 import { compareClaims } from '../model/order.js'
+import type { Places } from './committer.js'
 import type { HolderIndex } from './holder-index.js'
 
 export class NewHolders {
-  /** The unit whose current save goes to a new holder. */
-  #copying: string | undefined
-  /** Speed: the lists whose preferred members already hold their unit. A change of members brings new lists. */
+  #isCopying = false
+  /** The lists whose preferred members hold their unit, or have had their trial. A change of members brings new lists. */
   readonly #reached = new WeakSet<readonly Member[]>()
 
   constructor(
@@ -20,27 +20,26 @@ export class NewHolders {
     private readonly copies: number,
   ) {}
 
-  /** Narrows the other members that a save prefers. Call `saved` when its writes are decided. */
-  placesOf(unit: string, meta: SnapshotMeta, preferred: readonly Member[]): readonly Member[] {
+  /** Narrows the other members that a save prefers. */
+  placesOf(unit: string, meta: SnapshotMeta, preferred: readonly Member[]): Places {
     const { copies } = this
     const entry = this.#reached.has(preferred) ? undefined : this.index.of(unit)
     // The first save of a claim sends the full state to every holder anyway.
-    if (entry === undefined || compareClaims(entry, meta) !== 0) return preferred
+    if (entry === undefined || compareClaims(entry, meta) !== 0) return { others: preferred }
     const present = preferred.filter(({ nodeId }) => entry.at.includes(nodeId))
-    if (preferred.slice(0, copies).every((member) => present.includes(member))) {
-      this.#reached.add(preferred)
-      return preferred
-    }
+    const newcomer = preferred.slice(0, copies).find((member) => !present.includes(member))
+    if (newcomer === undefined) this.#reached.add(preferred)
     const indexed = entry.at.length - Number(entry.at.includes(meta.owner.nodeId))
     const isUrgent = present.length === 0 || present.length < Math.min(indexed, copies)
-    if (isUrgent) return preferred
-    this.#copying ??= unit
-    if (this.#copying === unit) return preferred
+    if (newcomer === undefined || isUrgent) return { others: preferred }
     // With enough holders, the other members come last, and replace only a disk that fails.
-    return present.length < copies ? present : [...new Set([...present, ...preferred])]
-  }
-
-  saved(unit: string): void {
-    if (this.#copying === unit) this.#copying = undefined
+    const others = present.length < copies ? present : [...new Set([...present, ...preferred])]
+    if (this.#isCopying) return { others }
+    this.#isCopying = true
+    const onEnd = () => {
+      this.#isCopying = false
+      this.#reached.add(preferred)
+    }
+    return { others, trial: { member: newcomer, onEnd } }
   }
 }
