@@ -30,7 +30,7 @@ export function quiet(test: LoadTest, { forMs }: Of<'quiet'>): Promise<ViewResul
     const atMs = test.cluster.time.nowMs()
     await cluster.expect(() => allUp(cluster.uids))
     await test.sleep(forMs)
-    return { atMs }
+    return { atMs, actedMs: atMs }
   })
 }
 

@@ -86,6 +86,8 @@ export interface HostAnswer {
   readonly prepared?: Prepared
   readonly notes?: Notes
   readonly roster?: Roster
+  /** With the roster: when the view of a node last changed. */
+  readonly viewChangedMs?: number
   readonly timeouts?: Timeouts
 }
 

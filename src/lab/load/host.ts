@@ -70,7 +70,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
     case 'pulse':
       return { pulse: { ...observer.share(), ...meter.pulse() } }
     case 'roster':
-      return { roster: nodes.roster() }
+      return { roster: nodes.roster(), viewChangedMs: observer.lastChangeMs }
     case 'timeouts':
       return { timeouts: nodes.timeouts() }
     case 'notes':

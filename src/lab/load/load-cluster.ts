@@ -56,6 +56,8 @@ export interface HostMeasurement {
 }
 
 export class LoadCluster {
+  /** When the view of any node last changed, as of the end of `agree`. */
+  viewChangedMs = 0
   readonly deadline: Deadline
   readonly ledger: Ledger
   /** The expected cluster size. */
@@ -306,7 +308,9 @@ export class LoadCluster {
   /** Finds nodes that have restarted, and updates the expected view with their new incarnations. */
   async #refreshIncarnations(): Promise<{ readonly isWhole: boolean; readonly isChanged: boolean }> {
     const hosts = this.#runningHosts
-    const rosters = (await this.#askAll(() => ({ cmd: 'roster' }))).map(({ roster }) => roster!)
+    const answers = await this.#askAll(() => ({ cmd: 'roster' }))
+    this.viewChangedMs = Math.max(...answers.map(({ viewChangedMs }) => viewChangedMs!))
+    const rosters = answers.map(({ roster }) => roster!)
     const isChanged = hosts.some(({ uids }, i) => uids.join() !== rosters[i]!.uids.join())
     for (const [i, host] of hosts.entries()) host.uids = rosters[i]!.uids
     if (isChanged) await this.#sendExpectation()

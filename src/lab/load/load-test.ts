@@ -14,6 +14,8 @@ const CALM_MS = 1000
 export interface ActionOutcome {
   /** The origin of convergence times, on the test clock. A node that converged earlier counts as 0. */
   readonly atMs: number
+  /** When the test last disturbed the cluster. Default: when the action ended. */
+  readonly actedMs?: number
   /** An explanation to print with the result. */
   readonly remark?: string
   readonly hasFailed?: boolean
@@ -53,7 +55,7 @@ export class LoadTest {
     const outcome = await act()
     this.progress.atMs = outcome.atMs
     this.cluster.ledger.timeline.timedFromMs = outcome.atMs
-    const hasConverged = await this.settled(this.cluster.deadline.atMs)
+    const hasConverged = await this.settled(this.cluster.deadline.atMs, outcome.actedMs)
     const hasFailed = !hasConverged || outcome.hasFailed === true
     this.progress.result = await this.collectResult({ ...outcome, hasFailed }, targeted)
     return this.progress.result
@@ -97,10 +99,14 @@ export class LoadTest {
     return this.collectResult({ atMs }, [])
   }
 
-  /** Waits until all nodes have the expected view and still do after `CALM_MS`. Returns false on timeout. */
-  async settled(untilMs: number): Promise<boolean> {
+  /**
+   * Waits until all nodes have had the expected view for `CALM_MS` since the test last acted. Returns false on
+   * timeout.
+   */
+  async settled(untilMs: number, actedMs = this.cluster.time.nowMs()): Promise<boolean> {
     while (await this.cluster.agree(untilMs)) {
-      await this.sleep(CALM_MS)
+      const calmMs = this.cluster.time.nowMs() - Math.max(actedMs, this.cluster.viewChangedMs)
+      await this.sleep(Math.max(0, CALM_MS - Math.max(0, calmMs)))
       const collected = await this.cluster.collect()
       if (collected.every(({ collected: { observed } }) => observed.disagreeing === 0)) return true
     }

@@ -117,6 +117,8 @@ interface NodeView {
 }
 
 export class Observer {
+  /** When the view of any local node last changed. */
+  lastChangeMs = 0
   /** Assigns a number to each member that any local node has seen. */
   private readonly memberEntries = new Map<Uid, MemberEntry>()
   private readonly nodes = new Map<Uid, NodeView>()
@@ -224,7 +226,7 @@ export class Observer {
   settle(nowMs: number): void {
     for (const node of this.changed) {
       if (!this.nodes.has(node.uid)) continue
-      node.changedMs = nowMs
+      this.lastChangeMs = node.changedMs = nowMs
       if (node.reachedDigest !== node.settledDigest) node.reachedChangedMs = nowMs
       node.settledDigest = node.reachedDigest
       if (this.views.size < VIEWS_MAX) this.views.add(node.digest)
