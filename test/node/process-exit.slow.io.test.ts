@@ -87,15 +87,4 @@ describe('a process', { timeout: 3 * WAIT_MS }, () => {
     await waitFor(() => run.lines.includes('closed'))
     expect(run.lines).toEqual(['ready', 'abort false', 'closed'])
   })
-
-  test('has one listener for all its nodes, and none once they have closed or failed to join', async () => {
-    const counts = () => [process.listenerCount('exit'), process.listenerCount('newListener')]
-    const options = { ...NODE, transport: 'net', logger: silent } as const
-    const before = counts()
-    const [a, b] = [await joinCluster(options), await joinCluster(options)]
-    expect(counts()).toEqual(before.map((count) => count + 1))
-    await expect(joinCluster({ ...options, listen: a.self.address })).rejects.toThrow()
-    await Promise.all([a.shutdown(), b.close()])
-    expect(counts()).toEqual(before)
-  })
 })

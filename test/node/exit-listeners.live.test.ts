@@ -1,0 +1,15 @@
+/** The listeners of R8 belong to the process, so this test needs one without other nodes. */
+import { expect, test } from 'vitest'
+import { joinCluster } from '../../src/index.js'
+import { silent } from '../../src/options/network.js'
+
+test('a process has one listener for all its nodes, and none once they have closed or failed to join', async () => {
+  const counts = () => [process.listenerCount('exit'), process.listenerCount('newListener')]
+  const options = { name: 'exit', listen: '127.0.0.1:0', transport: 'net', logger: silent } as const
+  const before = counts()
+  const [a, b] = [await joinCluster(options), await joinCluster(options)]
+  expect(counts()).toEqual(before.map((count) => count + 1))
+  await expect(joinCluster({ ...options, listen: a.self.address })).rejects.toThrow()
+  await Promise.all([a.shutdown(), b.close()])
+  expect(counts()).toEqual(before)
+})
