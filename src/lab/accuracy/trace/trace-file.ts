@@ -1,11 +1,12 @@
 /** Reads and writes trace files as streams. */
 import { type FileHandle, open } from 'node:fs/promises'
-import { pipeline, type Readable } from 'node:stream'
+import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
-import { createGunzip, gzip } from 'node:zlib'
+import { gzip } from 'node:zlib'
 import { errorText, SkeinError } from '../../../errors.js'
 import { TraceDecoder, truncated } from './decode-trace.js'
 import { TraceEncoder, type TraceHeader } from './encode-trace.js'
+import { gunzipped } from './gunzip.js'
 import { TRACE_LIMITS } from './limits.js'
 import type { LinkInfo, LinkTrace, Trace } from './trace.js'
 import type { ZeroMeaning } from './zero-round-trips.js'
@@ -155,9 +156,7 @@ async function decodeFile(path: string, decoder: TraceDecoder, allowTruncated: b
       'this is a packet capture. Convert it with tshark -r <file> -Y <filter> -T fields -E header=y -e frame.time_epoch -e ip.src -e ip.dst',
     )
   }
-  const isCompressed = GZIP_HEAD.test(head)
-  // Keep the decoder outside the pipeline, which would replace its error with an abort error.
-  const source = isCompressed ? pipeline(input, createGunzip(), () => {}) : input
+  const source = GZIP_HEAD.test(head) ? gunzipped(input) : input
   try {
     for await (const chunk of source) decoder.push(chunk)
   } catch (cause) {
