@@ -65,6 +65,8 @@ export class SimulatedFleet {
   readonly knownAddresses = new KnownAddresses()
   /** Ended, and about to be started again. */
   readonly returning = new Set<SimNode>()
+  /** Ended incarnations whose process stays open, because it rejoins. */
+  readonly rejoining = new WeakSet<SimNode>()
 
   constructor(
     private readonly sim: Simulation,
@@ -167,6 +169,7 @@ export class SimulatedFleet {
     const { restartAfterMs } = this.plan.settings
     if (rejoinPlan === undefined && restartAfterMs === 0) return
     this.returning.add(node)
+    if (rejoinPlan !== undefined) this.rejoining.add(node)
     const delayMs = rejoinPlan === undefined ? restartAfterMs : CLOSED_MS + rejoinPlan.delayMs
     this.sim.clock.schedule(delayMs, () => {
       if (!this.returning.delete(node)) return

@@ -120,10 +120,10 @@ export class SimProcess {
     member.soon(() => {
       this.services.stop()
       this.shutdown.cancel()
-      const { fleet, plan } = this.all
+      const { fleet } = this.all
       const reason = node.ended
       const isExpelled = reason === 'downed' || reason === 'quarantined'
-      if (reason === 'left' || (isExpelled && !plan.settings.rejoin))
+      if (reason === 'left' || (isExpelled && !fleet.rejoining.has(node)))
         member.emit({ type: 'closed', reason, detail: '' })
       // A closing process finishes its pending writes.
       if (!fleet.returning.has(node))
