@@ -1,5 +1,6 @@
 /** `skein agent`: defines the flags and converts them to the options of one node. */
 import { Command, Option } from 'commander'
+import { isSkeinError } from '../errors.js'
 import { settingsFromEnv } from '../node/settings/from-env.js'
 import { joinOptions, type NodeSettings, settingsFault } from '../node/settings/settings.js'
 import {
@@ -52,13 +53,22 @@ SIGTERM or SIGINT leaves the cluster gracefully; a second one exits at once.${ex
     )
     .action(async () => {
       const flags = flagsOf(command)
-      const fault = settingsFault(flags, sourcesOf(flags))
+      const fault = usageFault(flags)
       if (fault !== undefined) command.error(`error: ${fault}`)
       warnOfIgnoredTls(flags)
       warnOfConflicts(flags)
       const { runAgent } = await importAgent()
       process.exitCode = await runAgent(joinOptions(flags), { ...flags, certificates: sourcesOf(flags) })
     })
+}
+
+function usageFault(flags: AgentFlags): string | undefined {
+  try {
+    return settingsFault(flags, sourcesOf(flags))
+  } catch (error) {
+    if (isSkeinError(error)) return error.message
+    throw error
+  }
 }
 
 function warnOfConflicts(flags: AgentFlags): void {

@@ -181,6 +181,17 @@ describe('argument parsing of skein agent', () => {
     expect(read(...words)).toMatch(message)
   })
 
+  it('reports an empty TLS flag as a usage error', async () => {
+    const command = agentCommand()
+      .exitOverride()
+      .configureOutput({ writeErr() {} })
+    const words = ['--cluster', 'c', '--listen', '127.0.0.1:0', '--tls-dir', '']
+    await expect(command.parseAsync(words, { from: 'user' })).rejects.toMatchObject({
+      code: 'commander.error',
+      message: expect.stringContaining('--tls-dir or SKEIN_TLS_DIR is empty'),
+    })
+  })
+
   it('rejects an empty secret file', () => {
     expect(read('--secret-file', join(folder, 'empty'))).toMatch(/nothing in it/)
   })
