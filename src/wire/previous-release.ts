@@ -60,7 +60,8 @@ interface Conflict {
 
 const UNSUPPORTED: Conflict = { here: UNSUPPORTED_PEER.text, there: [unsupportedPeerText('this node')] }
 
-const ARBITER_STEP = 'Give all members the same `arbiter`, or none. To change that, stop all of them first'
+export const ARBITER_STEP =
+  'Give all members the same `arbiter`, or none. To change that, stop all of them first'
 const OTHER_ARBITER: Conflict = {
   here: `only one of the two has an arbiter. ${ARBITER_STEP}`,
   there: [`only one of this node and the cluster has an arbiter. ${ARBITER_STEP}`],

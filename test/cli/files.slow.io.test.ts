@@ -131,6 +131,10 @@ it('the lines of a trace do not depend on chunk boundaries', () => {
   )
 })
 
+it('a secret file of random bytes is refused with the command that makes a secret', () => {
+  expect(() => secretsOf(Buffer.alloc(32, 0xc8))).toThrow('openssl rand -hex 32')
+})
+
 it.each(Object.entries(REFUSED_FORMS))('%s is refused with its file and the remedy', async (_, form) => {
   const path = saved(form('a:1 # the café of a:1\n'))
   const secret = async (file: string) => agentFlags('--secret-file', file)

@@ -33,4 +33,6 @@ test('a state without storage names the options that provide it', async () => {
   expect(error).toMatchObject({ code: 'ERR_SKEIN_INVALID_OPTION', path: 'snapshot', value: 'carts' })
   expect(error.message).toMatch(/^"carts" needs storage for its state: pass dataDir or snapshots/)
   expect(error.stack).toContain(error.message)
+  const factory = (_id: string, _context: unknown, _kept: unknown) => ({ handle: () => {} })
+  expect(() => node.sharded('rooms', { factory })).toThrow('remember: false')
 })

@@ -5,7 +5,7 @@ import { errorText, SkeinError } from '../../errors.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from '../../transport/text/secrets.js'
 import type { TransportEvent } from '../../transport/transport.js'
-import { defaultDowningHint } from '../../wire/previous-release.js'
+import { ARBITER_STEP, defaultDowningHint } from '../../wire/previous-release.js'
 import type { EventOf } from '../events/events.js'
 import { blockersText, formingText, isJoinRefusal, joinRefusalText } from '../text/events.js'
 
@@ -213,7 +213,8 @@ export function refusalOf(detail: string): JoinRefusal | undefined {
 function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
   const { cluster, nodeId, uid, address } = attempt
   const name = refusalOf(detail)
-  const explanation = name === undefined ? '' : `: ${joinRefusalText(name)}`
+  // The general remedy, `compatibilityCheck`, admits no node that differs in its arbiter.
+  const explanation = name === undefined || detail.includes(ARBITER_STEP) ? '' : `: ${joinRefusalText(name)}`
   if (name === 'duplicateNodeId') {
     return new SkeinError(
       'ERR_SKEIN_DUPLICATE_NODE_ID',

@@ -41,7 +41,9 @@ function textIn(file: string): string {
   try {
     return readTextFile(file, FILE_BYTES_MAX)
   } catch (error) {
-    throw error instanceof BadText ? new BadSetting(`it cannot be read: ${error.message}`) : error
+    if (!(error instanceof BadText)) throw error
+    // Without a cause, the content is at fault, such as random bytes.
+    throw new BadSetting(`it cannot be read: ${error.message}${error.cause ? '' : `. ${HOW_TO_MAKE}`}`)
   }
 }
 

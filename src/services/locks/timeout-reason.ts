@@ -27,6 +27,8 @@ export function timeoutReason(
 ): string {
   const { waitText, waitsForLeases } = authority
   if (waitText !== undefined && waitsForLeases) return waitText
+  if (holder === state.self.nodeId)
+    return 'it is still taken (held by this node when the wait began). A holder must release it, even if its signal has aborted'
   if (holder !== undefined) return `it is still taken (held by ${holder} when the wait began)`
   if (state.self.status === 'joining' || state.self.status === 'weaklyUp') return 'this node is not up yet'
   const reason = mayClaim ? tableReason(state, table) : `this node has no lease${unreachableText(state)}`

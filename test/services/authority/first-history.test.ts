@@ -158,7 +158,7 @@ test.each([true, false])(
     })
     await expect(run.add()).rejects.toMatchObject({
       code: 'ERR_SKEIN_JOIN_REFUSED',
-      message: expect.stringContaining('the same `arbiter`'),
+      message: expect.stringMatching(/the same `arbiter`(?!.*compatibilityCheck)/),
     })
     expect(run.nodes[0].members).toHaveLength(1)
   },

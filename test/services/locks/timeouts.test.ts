@@ -35,6 +35,16 @@ test('a node whose held locks exceed a report says so, and continues after relea
   await run.advanceUntil(next, SOON)
 })
 
+test('a timeout tells a node to release the lock that it holds itself', async () => {
+  await using run = await testCluster({ nodes: 2 })
+  const [a, b] = run.nodes
+  await run.advanceUntil(a.lock('job'))
+  expect((await run.advanceUntil(errorOf(a.lock('job', SOON)))).message).toMatch(
+    /held by this node.*release it/,
+  )
+  expect((await run.advanceUntil(errorOf(b.lock('job', SOON)))).message).toContain('held by node-0')
+})
+
 test('a timeout names the table that has not answered', async () => {
   await using run = await testCluster({ nodes: 3 })
   const [a, , c] = run.nodes
