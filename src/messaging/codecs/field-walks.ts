@@ -124,6 +124,33 @@ export function mayHideData(value: unknown, visited = new Set<object>()): boolea
   return (isList(value) ? [...value] : Object.values(value)).some((part) => mayHideData(part, visited))
 }
 
+/** The stand-in for a field whose reads `watchReads` follows, and the name of its decoy. */
+export const WATCHED = 'skein:watched'
+
+/**
+ * Turns each field of `value` that holds `WATCHED` into a getter. The returned function tells whether one was read
+ * by name. A reader that also reads a decoy beside it only copies all fields.
+ */
+export function watchReads(value: unknown): () => boolean {
+  const [read, copied, objects] = [new Set<object>(), new Set<object>(), new Set([value])]
+  for (const holder of objects) {
+    if (!isObject(holder)) continue
+    if (isList(holder)) for (const item of holder.values()) objects.add(item)
+    if (!hasFields(holder)) continue
+    const notingIn = (readers: Set<object>) => ({
+      get: () => void readers.add(holder),
+      enumerable: true,
+      configurable: true,
+    })
+    for (const [name, field] of Object.entries(holder)) {
+      objects.add(field)
+      if (field === WATCHED)
+        Object.defineProperties(holder, { [name]: notingIn(read), [WATCHED]: notingIn(copied) })
+    }
+  }
+  return () => [...read].some((holder) => !copied.has(holder))
+}
+
 /** A map from an object and its counterpart. */
 class Pairs<Value> {
   readonly #values = new Map<object, Map<unknown, Value>>()

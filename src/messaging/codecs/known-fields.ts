@@ -7,7 +7,7 @@
  */
 import { andThen, type NowOrLater } from '../../platform/now-or-later.js'
 import type { MessageIssue } from '../invalid-message.js'
-import { differences, isJsonPart, mayHideData, prune } from './field-walks.js'
+import { differences, isJsonPart, mayHideData, prune, WATCHED, watchReads } from './field-walks.js'
 
 /** The most fields that are tested one by one for one value, and the most that are remembered as needed. */
 const TESTED_PATHS_MAX = 256
@@ -92,13 +92,22 @@ export class KnownFields {
 
   /**
    * True if the schema can do without the fields that `candidate` lacks. A private field or a closure may have taken
-   * an optional one unseen. So for such a result, the schema must also accept an invalid value in their place.
+   * an optional one unseen. So for such a result, the schema must also accept an invalid value in their place, and
+   * must not read them by name.
    */
   *#canOmit(omits: (path: string) => boolean, candidate: unknown, trial: Trial): Validations<boolean> {
     if (!(yield* this.#hasSameResult(candidate, trial))) return false
     const { given, result } = trial
     if (!mayHideData(result)) return true
-    return yield* this.#hasSameResult(prune(given, result, omits, Number.NaN).value, trial)
+    if (!(yield* this.#hasSameResult(prune(given, result, omits, Number.NaN).value, trial))) return false
+    const watched = this.#steps.decoded(prune(given, result, omits, WATCHED).value, true)
+    const wasRead = watchReads(watched)
+    try {
+      yield this.#steps.validate(watched)
+    } catch {
+      // A strict schema refuses the decoy. The reads so far still count.
+    }
+    return !wasRead()
   }
 
   /** Ignores the parts of the result that also differ between two runs on the same value. */

@@ -66,6 +66,11 @@ describe.each(['json', 'structured'] as const)('with the encoding %s', (encoding
       Priced.transform(({ cents }) => ({ price: [new Money(cents)] })),
       { cents: 1 },
     ],
+    [
+      'a field of any type in a closure',
+      z.object({ n: z.any().optional() }).transform((row) => ({ get: () => row.n })),
+      { n: 5 },
+    ],
     ['a renamed field', Renamed, { user_name: 'a' }],
     ['an async renaming', Renamed.transform(async (user) => [user]), { user_name: 'a' }],
     [
@@ -123,7 +128,7 @@ describe.each(['json', 'structured'] as const)('with the encoding %s', (encoding
   })
 
   it('fails if it cannot tell whether the schema needs a field', async () => {
-    const output = z.object({ cents: z.any().optional() }).transform(({ cents }) => new Money(cents))
+    const output = z.looseObject({}).transform(({ cents }) => new Money(cents as number))
     await expect(senderOf(output, encoding)({ cents: 1 })).rejects.toThrow(
       'Move that transform out of the schema',
     )
