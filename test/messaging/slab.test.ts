@@ -26,6 +26,13 @@ describe('a slab', () => {
     expect(slab.copy(bytes, 0, 1025).buffer.byteLength).toBe(1025)
   })
 
+  it('fills a buffer to its last byte', () => {
+    const slab = new Slab(64, 32)
+    const [one, other, third] = [1, 2, 3].map(() => slab.copyOf(pattern(32)))
+    expect(other!.buffer).toBe(one!.buffer)
+    expect(third!.buffer).not.toBe(one!.buffer)
+  })
+
   it('aligns each copy for any typed array', () => {
     const slab = new Slab()
     for (let size = 0; size < 20; size += 1)

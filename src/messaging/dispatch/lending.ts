@@ -8,6 +8,8 @@ type Borrower<Context, Result> = (bytes: BorrowedBytes, context: Context) => Res
 
 const POISON = 0xdb
 const SLAB = new Slab(32 * 1024, 4096)
+/** Speed: up to this size, a copy costs about as much as reading `buffer` to learn whether it is needed. */
+const ALWAYS_COPIED_MAX = 256
 const READING_AT_ONCE = new WeakSet<object>()
 
 /** Declares that nothing refers to a handler's bytes after it has returned, even if it returns a promise. */
@@ -51,7 +53,7 @@ function trialCopy(bytes: Uint8Array): Uint8Array {
 }
 
 function lastingCopy(bytes: Uint8Array): Uint8Array {
-  return isReused(bytes.buffer) ? SLAB.copyOf(bytes) : bytes
+  return bytes.length <= ALWAYS_COPIED_MAX || isReused(bytes.buffer) ? SLAB.copyOf(bytes) : bytes
 }
 
 /** For a handler that has detached its bytes. */

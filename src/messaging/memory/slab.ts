@@ -24,7 +24,7 @@ export class Slab {
     // `slice` would zero the new memory first.
     if (length > this.sharedBytesMax) return new Uint8Array(bytes)
     // A detached slab has a length of 0, so it is replaced too.
-    if (this.at + length >= this.whole.length) {
+    if (this.at + length > this.whole.length || this.whole.length === 0) {
       this.buffer = share(new ArrayBuffer(this.slabBytes))
       this.whole = new Uint8Array(this.buffer)
       this.at = 0
