@@ -32,8 +32,8 @@ export class InboundContext implements HandlerContext {
   declare readonly headers: MessageHeaders
   /** The local time by which the caller will have timed out. */
   declare readonly deadlineMs: number
-  /** False if the request may carry a one-way message. It then waits until its deadline has passed. */
-  declare isSheddable: boolean
+  /** True if the request may carry a one-way message. It is then never shed, but waits until its deadline has passed. */
+  declare carriesOneWay: boolean
   declare private controller: AbortController | undefined
   /** Only `abort` writes this. */
   declare aborted: boolean
@@ -59,7 +59,7 @@ export class InboundContext implements HandlerContext {
     this.abortable = deadlineMs !== undefined
     this.headers = headers ?? NO_HEADERS
     this.deadlineMs = deadlineMs ?? Number.POSITIVE_INFINITY
-    this.isSheddable = true
+    this.carriesOneWay = false
     this.controller = undefined
     this.aborted = false
     this[HOST] = host
@@ -120,7 +120,7 @@ export class InterceptedContext extends InboundContext {
   ) {
     const deadlineMs = expectsResponse(original) ? deadlineOf(original) : undefined
     super(original.from, original.topic, original.lane, headers, undefined, deadlineMs)
-    this.isSheddable = Number.isFinite(sheddingDeadlineOf(original))
+    this.carriesOneWay = !Number.isFinite(sheddingDeadlineOf(original))
     if (original.session !== undefined) this.session = original.session
   }
 
@@ -152,7 +152,7 @@ export function noDeadline(): number {
 
 /** True for a request whose caller gets the outcome. A unit's one-way messages travel as requests too. */
 export function hasCaller(context: MessageContext | undefined): context is InboundContext {
-  return context instanceof InboundContext && context.abortable && context.isSheddable
+  return context instanceof InboundContext && context.abortable && !context.carriesOneWay
 }
 
 /** True if the sender expects a response. */
@@ -167,7 +167,7 @@ export function deadlineOf(context: MessageContext | undefined): number {
 
 /** The deadline that load shedding may act on. Infinite for work that must not be refused. */
 export function sheddingDeadlineOf(context: MessageContext | undefined): number {
-  return context instanceof InboundContext && context.isSheddable
+  return context instanceof InboundContext && !context.carriesOneWay
     ? context.deadlineMs
     : Number.POSITIVE_INFINITY
 }

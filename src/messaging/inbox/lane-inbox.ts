@@ -15,7 +15,7 @@ import { EVENT_READ, EVENT_TIMED_HANDLERS, SPLIT_READ } from '../../transport/da
 import type { PeerCertificate } from '../../transport/peer-certificate.js'
 import { DataKind, decodeTimeout, FailureCode } from '../../wire/data-frame.js'
 import { DeadLetterBox, reportedTopic } from '../dispatch/dead-letters.js'
-import { RESERVED_TOPICS, type Topic, waitsInBacklog } from '../dispatch/topics.js'
+import { RESERVED_TOPICS, type Topic, waitsForApplication } from '../dispatch/topics.js'
 import { TOO_LATE } from '../failures.js'
 import type { Backlog, Work } from '../flow/backlog.js'
 import type { QueuedWork } from '../flow/load-shedder.js'
@@ -171,7 +171,7 @@ export class LaneInbox implements Work {
   /** Skips the waiting requests of a caller that has closed, except for one-way messages to units. */
   cancelAwaited(): void {
     for (const [correlation, { topic }] of [...(this.waiting?.requests ?? [])])
-      if (this.link.inbound.mayShed(topic!.name, correlation)) this.cancel(correlation)
+      if (!this.link.inbound.carriesOneWay(topic!.name, correlation)) this.cancel(correlation)
   }
 
   /** Continues if the obstacle is gone. */
@@ -206,7 +206,7 @@ export class LaneInbox implements Work {
     for (const frame of this.waiting ?? []) {
       const { kind, flags, topic } = frame
       if (kind === REQUEST && frame.deadlineMs <= nowMs) continue
-      const isSheddable = kind === REQUEST && this.link.inbound.mayShed(topic!.name, frame.correlation)
+      const isSheddable = kind === REQUEST && !this.link.inbound.carriesOneWay(topic!.name, frame.correlation)
       const deadlineMs = isSheddable ? frame.deadlineMs : Number.POSITIVE_INFINITY
       yield {
         arrivedAtMs: Number.isFinite(deadlineMs) ? deadlineMs - decodeTimeout(flags) : nowMs,
@@ -315,7 +315,7 @@ export class LaneInbox implements Work {
   }
 
   /**
-   * True for frames that skip the queue: internal ones (see `waitsInBacklog`), and requests that a leaving
+   * True for frames that skip the queue: internal ones (see `waitsForApplication`), and requests that a leaving
    * node refuses.
    */
   private skipsQueue(frame: Frame<Topic>): boolean {
@@ -324,7 +324,7 @@ export class LaneInbox implements Work {
     if (kind === DataKind.flowQuery) return false
     const hasTopic = kind === MESSAGE || kind === REQUEST || kind === DataKind.streamOpen
     if (!hasTopic) return link.streams.topicOf(frame)?.startsWith(RESERVED_TOPICS) === true
-    if (topic === undefined || !waitsInBacklog(topic.name)) return true
+    if (topic === undefined || !waitsForApplication(topic.name)) return true
     return (
       kind === REQUEST && link.endpoint.refusesWhileLeaving(link) && !topic.name.startsWith(RESERVED_TOPICS)
     )

@@ -8,11 +8,13 @@ import { MESSAGING_LIMITS } from '../limits.js'
 const BATCH_MIN = MESSAGING_LIMITS.earlyFlushRequestsMin
 
 export class BurstSplitter {
+  /** Whether the previous request was the only pending one. Speed: it is no getter, because each request reads it. */
+  wasLastAlone = false
   /** The requests queued since the last write, and the outbox position of that write. */
   private batchSize = 0
   private position = 0
   /** The pending requests after the previous request, and at the end of the previous burst. */
-  pending = 0
+  private pending = 0
   private concurrency = 0
   /** Responses still needed before bursts are split. */
   private warmup: number = BATCH_MIN
@@ -30,12 +32,14 @@ export class BurstSplitter {
   onWritten(pending: number): void {
     if (pending <= this.pending) this.concurrency = this.pending
     this.pending = pending
+    this.wasLastAlone = pending === 1
   }
 
   /** Counts a queued request, and returns true if the batch should be written now. */
   onRequest(pending: number, writtenPosition: number): boolean {
     if (pending <= this.pending) this.concurrency = this.pending
     this.pending = pending
+    this.wasLastAlone = pending === 1
     this.batchSize = writtenPosition === this.position ? this.batchSize + 1 : 1
     this.position = writtenPosition
     return (

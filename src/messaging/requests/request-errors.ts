@@ -17,7 +17,7 @@ import type { Link } from '../ports.js'
 export function refuseIfUnreachable(link: Link, topic: string): void {
   const { association, endpoint } = link
   link.refuseIfClosing('request')
-  if (endpoint.hasStoppedAsking) throw endError(link.sender, 'closed', 'request')
+  if (endpoint.refusesOwnRequests) throw endError(link.sender, 'closed', 'request')
   if (link.isCutOff) throw new CutOffError(link.sender, requestText(topic))
   if (association.gatedUntilMs === undefined || !link.isGated) return
   if (association.lacksDescriptors) throw new NoDescriptorsError(link.sender, requestText(topic))
@@ -27,7 +27,7 @@ export function refuseIfUnreachable(link: Link, topic: string): void {
 }
 
 /** Returns the error of a pending request, with the cause and the remedy of a failed connection. */
-export function explained(link: Link, error: SkeinError, topic: string): SkeinError {
+export function withConnectionCause(link: Link, error: SkeinError, topic: string): SkeinError {
   const reported = link.association.lacksDescriptors
     ? forLackOfDescriptors(error, link.sender, requestText(topic))
     : withDialCause(link, error, topic)

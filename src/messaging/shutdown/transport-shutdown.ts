@@ -135,7 +135,7 @@ export class TransportShutdown {
   /** Refuses new requests, so that steady traffic leaves none with an unknown outcome. */
   async #finishLastRequests(): Promise<void> {
     const { clock, endpoint } = this.#ports
-    endpoint.hasStoppedAsking = true
+    endpoint.refusesOwnRequests = true
     while (!this.#isClosing && this.#ownRequests().length > 0)
       await sleep(clock, MESSAGING_LIMITS.drainPollMs)
   }
