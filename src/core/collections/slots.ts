@@ -29,16 +29,18 @@ export function capacityFor(count: number): number {
   return count + Math.min(Math.ceil(count * SPARE_SHARE), SPARE_MAX)
 }
 
-/** Returns a numeric column with its values at their new slots. New and spare slots hold 0. */
+/** Returns a numeric column with its values at their new slots, in place if they fit. New and spare slots hold 0. */
 export function reindexed<T extends Uint32Array | Int32Array | Float64Array>(values: T, move: SlotMove): T {
   const { oldSlots, newSlots, unmoved } = move
-  if (unmoved === newSlots.length && oldSlots.length <= values.length) return values
-  const make = values.constructor as new (length: number) => T
-  const into = new make(capacityFor(oldSlots.length))
-  into.set(values.subarray(0, unmoved))
-  for (let slot = unmoved; slot < oldSlots.length; slot++) {
+  let into = values
+  if (oldSlots.length < newSlots.length || oldSlots.length > values.length) {
+    into = new (values.constructor as new (length: number) => T)(capacityFor(oldSlots.length))
+    into.set(values.subarray(0, unmoved))
+  }
+  // From the end, because an allocation moves values up.
+  for (let slot = oldSlots.length - 1; slot >= unmoved; slot--) {
     const from = oldSlots[slot] as number
-    if (from >= 0) into[slot] = values[from] as number
+    into[slot] = from < 0 ? 0 : (values[from] as number)
   }
   return into
 }
