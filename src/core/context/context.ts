@@ -69,6 +69,8 @@ type Queries =
   | 'verdicts'
   | 'publishedStatus'
   | 'isUnreachable'
+  | 'isPresent'
+  | 'hasPresentQuorum'
   | 'digestMessage'
 
 /** The context of a component that only reads the shared state. */
@@ -131,6 +133,9 @@ export class Context {
   private effects: Effect[] = []
   private hasFormed = false
   private formedVersion = -1
+  private presentCount:
+    | { readonly version: number; readonly status: object; readonly hasQuorum: boolean }
+    | undefined
 
   constructor(settings: MachineSettings) {
     this.settings = settings
@@ -261,6 +266,19 @@ export class Context {
   isUnreachable(uid: Uid): boolean {
     const { status } = this.verdicts
     return status.size > 0 && status.get(uid) === 'unreachable'
+  }
+
+  /** Whether the member is on this side: reachable, and not marked as down. */
+  isPresent(uid: Uid): boolean {
+    return this.state.members.get(uid)?.status !== 'down' && !this.isUnreachable(uid)
+  }
+
+  /** Whether the present members are a quorum. Speed: a count visits all voters, and every step may ask for it. */
+  hasPresentQuorum(): boolean {
+    const [{ version }, { status }] = [this.voters, this.verdicts]
+    if (this.presentCount?.version !== version || this.presentCount.status !== status)
+      this.presentCount = { version, status, hasQuorum: this.voters.hasQuorum((uid) => this.isPresent(uid)) }
+    return this.presentCount.hasQuorum
   }
 
   /** Returns a message with the digest of this node's state. */

@@ -267,12 +267,7 @@ export class Epochs {
   /** Whether unreachable voters prevent any step, so that further acks and epochs would not help. */
   private cannotConverge(): boolean {
     if (!this.isAnyAwaitedUnreachable()) return false
-    return !this.allowsPartialSteps || !this.context.voters.hasQuorum((uid) => this.isPresent(uid))
-  }
-
-  /** Whether the member is on this side: reachable, and not marked as down. */
-  isPresent(uid: Uid): boolean {
-    return this.context.state.members.get(uid)?.status !== 'down' && !this.context.isUnreachable(uid)
+    return !this.allowsPartialSteps || !this.context.hasPresentQuorum()
   }
 
   isAnyAwaitedUnreachable(): boolean {
@@ -368,7 +363,7 @@ export class Epochs {
     if (voters.needsWitnesses && !this.beganAfterRestarts(ownEpoch)) return false
     // Q3: only exact digests count towards the quorum of a partial step. Under manual downing, any side has one.
     const views = isPartial ? ownEpoch.views.map(({ exact }) => exact) : accepted
-    const takesPart = (uid: Uid): boolean => this.isPresent(uid) && this.hasAckedIn(uid, epoch, views)
+    const takesPart = (uid: Uid): boolean => this.context.isPresent(uid) && this.hasAckedIn(uid, epoch, views)
     const knowsAllCommits = voters.hasQuorumSteps && hasAllLeaders(this.context, takesPart)
     if (!voters.hasQuorum(takesPart, knowsAllCommits)) return false
     ownEpoch.isPartial = isPartial

@@ -60,11 +60,11 @@ export class LeaderActions {
    * voters are unreachable too, a silent voter waits for its own timer (Q6).
    */
   private markSilentLeavers(isFull: boolean): void {
-    const { context, epochs } = this
+    const { context } = this
     const { voters, state } = context
     if (!voters.hasQuorumSteps) return
     for (const member of context.memberCounts().notUp) {
-      const isSilent = member.status === 'exiting' && !voters.isOver(member) && !epochs.isPresent(member.uid)
+      const isSilent = member.status === 'exiting' && !voters.isOver(member) && !context.isPresent(member.uid)
       if (isSilent && (isFull || !voters.counts(member))) state.changeMember(member.uid, SILENT_LEAVER)
     }
   }
@@ -93,7 +93,7 @@ export class LeaderActions {
       else if (member.status === 'exiting' && voters.isOver(member)) removeAsLeft(context, member)
     }
     if (mayExit && !this.hasSuccessor())
-      this.letExit(covered.filter((m) => m.status === 'leaving' && epochs.isPresent(m.uid)))
+      this.letExit(covered.filter((m) => m.status === 'leaving' && context.isPresent(m.uid)))
     if (!voters.hasQuorumSteps) return
     // The wait lets the observers of a member that restarts learn of every joiner that it helped to promote (Q4).
     const joiners = this.promotable(covered).filter(({ uid }) => this.isOld(this.joinerSinceMs.get(uid)))
@@ -109,9 +109,9 @@ export class LeaderActions {
    * the joiners in the cluster. Any side is a quorum under manual downing, so `letExit` does not ensure that.
    */
   private isExitPassedOn(): boolean {
-    const { context, epochs } = this
+    const { context } = this
     if (shutdownPhase(context) === 'ready') return true
-    return context.voters.counted().some(({ uid, status }) => status === 'up' && epochs.isPresent(uid))
+    return context.voters.counted().some(({ uid, status }) => status === 'up' && context.isPresent(uid))
   }
 
   /**
@@ -142,12 +142,12 @@ export class LeaderActions {
   private votersWithout(leavers: readonly MemberEntry[]): readonly MemberEntry[] {
     const going = new Set(leavers.map(({ uid }) => uid))
     const goes = ({ uid, status }: MemberEntry) =>
-      going.has(uid) || (status === 'exiting' && this.epochs.isPresent(uid))
+      going.has(uid) || (status === 'exiting' && this.context.isPresent(uid))
     return this.context.voters.counted().filter((member) => !goes(member))
   }
 
   private keepsQuorum(voters: readonly MemberEntry[]): boolean {
-    return this.context.voters.wouldHaveQuorum(voters, (uid) => this.epochs.isPresent(uid))
+    return this.context.voters.wouldHaveQuorum(voters, (uid) => this.context.isPresent(uid))
   }
 
   /** Returns the covered joiners that a step may promote. */

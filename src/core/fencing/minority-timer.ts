@@ -6,10 +6,8 @@
  */
 
 import { earliest, type ReadonlyContext } from '../context/context.js'
-import { isReached } from '../downing/quorum-observation.js'
 import { LEASE_ANSWER_MS } from '../downing/timing.js'
 import type { Uid } from '../model/address.js'
-import type { MemberEntry } from '../model/model.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { AccumulatedLag } from './loop-lag.js'
 import { RollCallWallTimer } from './roll-call-wall-timer.js'
@@ -123,13 +121,7 @@ export class MinorityTimer {
       return false
     if (context.settings.downing.name === 'downAll')
       return context.currentMembers().some((m) => m.status === 'up' && context.isUnreachable(m.uid))
-    const isAnyDown = context.count('down') > 0
-    return !context.voters.hasQuorum(
-      (uid) =>
-        (isAnyDown
-          ? isReached(context, context.state.members.get(uid) as MemberEntry)
-          : !context.isUnreachable(uid)) &&
-        (!this.isFarBehind || context.verdicts.confirmed.has(uid)),
-    )
+    if (!this.isFarBehind) return !context.hasPresentQuorum()
+    return !context.voters.hasQuorum((uid) => context.isPresent(uid) && context.verdicts.confirmed.has(uid))
   }
 }
