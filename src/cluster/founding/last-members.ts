@@ -47,7 +47,9 @@ export function withFormer(
 ): readonly LastMember[] {
   if (members.length === 0) return members
   const present = new Set(members.map(({ nodeId }) => nodeId))
-  const former = known.filter(({ nodeId }) => !present.has(nodeId)).slice(0, FORMER_MAX)
+  const former = known
+    .filter(({ nodeId }) => !present.has(nodeId) && present.add(nodeId))
+    .slice(0, FORMER_MAX)
   return [...members, ...former.map((member) => ({ ...identityOf(member), isFormer: true }))]
 }
 

@@ -30,10 +30,14 @@ export class MembersMemory {
     this.#storedJson = JSON.stringify(stored)
   }
 
-  /** Does nothing if `members` is undefined. */
-  update(members: readonly LastMember[] | undefined, sentTo: readonly Address[] = []): void {
+  /** Does nothing if `members` is undefined. `lost` adds members that came and went between two updates. */
+  update(
+    members: readonly LastMember[] | undefined,
+    sentTo: readonly Address[] = [],
+    lost: readonly LastMember[] = [],
+  ): void {
     if (members === undefined) return
-    this.members = withFormer(members, this.hasNewSeeds ? [] : this.members)
+    this.members = withFormer(members, this.hasNewSeeds ? lost : [...lost, ...this.members])
     this.sentTo = sentTo
     this.hasNewSeeds = false
     if (this.store === undefined) return

@@ -4,9 +4,9 @@
  */
 import type { Address } from '../../core/model/address.js'
 import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
-import type { MachineSettings } from '../../core/model/settings.js'
+import type { LastMember, MachineSettings } from '../../core/model/settings.js'
 import type { ShellClock } from '../../time/clock.js'
-import { type LastMembersStore, lastMembersOf, othersOf } from '../founding/last-members.js'
+import { type LastMembersStore, lastMembersOf, othersOf, withFormer } from '../founding/last-members.js'
 import { MembersMemory } from '../founding/members-memory.js'
 import type { Ending } from './incarnation.js'
 import { type Rejoin, RejoinPolicy } from './rejoin-policy.js'
@@ -41,8 +41,8 @@ export class NodeLifecycle {
   #timer: { cancel(): void } | undefined
   /** The latest view of an up member, if `memory` does not have it yet. */
   #unlisted: ClusterState | undefined
-  /** A member has exited or been removed since `#unlisted`. */
-  #hasLostMember = false
+  /** The members that have exited or been removed since `memory` got its last view. The latest comes first. */
+  #lost: readonly LastMember[] = []
 
   constructor(options: LifecycleOptions, ports: LifecyclePorts) {
     this.#options = options
@@ -72,9 +72,11 @@ export class NodeLifecycle {
   }
 
   /** Call this for each event that `changesLastMembers`. */
-  membersChanged(type?: ClusterEvent['type']): void {
-    if (this.#ports.store === undefined && !this.#options.rejoin) return
-    this.#hasLostMember ||= type === 'memberExited' || type === 'memberRemoved'
+  membersChanged(event?: ClusterEvent): void {
+    const isStored = this.#ports.store !== undefined
+    if (!isStored && !this.#options.rejoin) return
+    if (!isStored && (event?.type === 'memberExited' || event?.type === 'memberRemoved'))
+      this.#lost = withFormer([event.member], this.#lost)
     this.#timer ??= this.#ports.clock.schedule(
       Math.min(BATCH_MAX_MS, (this.#unlisted ?? this.memory).members.length * BATCH_PER_MEMBER_MS),
       () => this.#endBatch(),
@@ -93,25 +95,19 @@ export class NodeLifecycle {
     return next
   }
 
-  /** Speed: without a store, only the next incarnation reads the list, and a larger view supersedes a smaller one. */
+  /** Speed: without a store, only the next incarnation reads the list. The last view and `#lost` suffice for that. */
   #endBatch(): void {
     const state = this.#ports.state()
     if (this.#ports.store !== undefined || state?.self.status !== 'up') return this.#remember()
     this.#timer = undefined
-    if (this.#hasLostMember) this.#catchUp()
     this.#unlisted = state
-  }
-
-  #catchUp(): void {
-    if (this.#unlisted !== undefined) this.#list(this.#unlisted)
-    this.#unlisted = undefined
-    this.#hasLostMember = false
   }
 
   #remember(ending?: Ending): void {
     this.#timer?.cancel()
     this.#timer = undefined
-    this.#catchUp()
+    if (this.#unlisted !== undefined) this.#list(this.#unlisted)
+    this.#unlisted = undefined
     // The members of a cluster that has yielded must not found it again.
     if (ending?.reason === 'yielded') return this.memory.update([], ending.next?.seeds)
     const state = this.#ports.state()
@@ -121,6 +117,8 @@ export class NodeLifecycle {
   #list(state: ClusterState, ending?: Ending): void {
     const members =
       ending?.reason === 'left' ? othersOf(state) : lastMembersOf(state, this.#options.minMembers)
-    this.memory.update(members?.map((one) => (one.uid === state.self.uid ? { ...one, isSelf: true } : one)))
+    const marked = members?.map((one) => (one.uid === state.self.uid ? { ...one, isSelf: true } : one))
+    this.memory.update(marked, [], this.#lost)
+    this.#lost = []
   }
 }

@@ -278,7 +278,7 @@ export class Supervisor {
 
   #note(event: ClusterEvent): void {
     this.#node.noted(event)
-    if (changesLastMembers(event)) this.#lifecycle.membersChanged(event.type)
+    if (changesLastMembers(event)) this.#lifecycle.membersChanged(event)
   }
 
   #entered(): void {

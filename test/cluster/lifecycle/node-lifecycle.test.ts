@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import type { StoredMember } from '../../../src/cluster/founding/last-members.js'
 import { NodeLifecycle } from '../../../src/cluster/lifecycle/node-lifecycle.js'
+import type { ClusterEvent } from '../../../src/core/model/model.js'
 import { VirtualClock } from '../../../src/time/virtual-clock.js'
 import { aMember, aState } from '../../support/members.js'
 
@@ -81,8 +82,12 @@ it('passes the same members to its next incarnation with and without a store', (
     const ports = { clock, random: () => 0, store, state: () => state }
     const lifecycle = new NodeLifecycle({ seeds: [at(1)], minMembers: 1, rejoin: true }, ports)
     for (const view of seen) {
-      lifecycle.membersChanged(view.length < state.members.length ? 'memberRemoved' : 'memberUp')
+      const before = state.members
       state = aState(view.map((n) => aMember(n)))
+      lifecycle.membersChanged()
+      for (const member of before.toReversed())
+        if (!state.members.some(({ uid }) => uid === member.uid))
+          lifecycle.membersChanged({ type: 'memberRemoved', member } as ClusterEvent)
       clock.runFor(1000)
     }
     state = aState([aMember(1, { status: 'down' })])
