@@ -55,9 +55,9 @@ export class LoadTest {
     const outcome = await act()
     this.progress.atMs = outcome.atMs
     this.cluster.ledger.timeline.timedFromMs = outcome.atMs
-    const hasConverged = await this.settled(this.cluster.deadline.atMs, outcome.actedMs)
-    const hasFailed = !hasConverged || outcome.hasFailed === true
-    this.progress.result = await this.collectResult({ ...outcome, hasFailed }, targeted)
+    const converged = await this.settled(this.cluster.deadline.atMs, outcome.actedMs)
+    const hasFailed = converged === undefined || outcome.hasFailed === true
+    this.progress.result = await this.collectResult({ ...outcome, hasFailed }, targeted, converged)
     return this.progress.result
   }
 
@@ -100,17 +100,20 @@ export class LoadTest {
   }
 
   /**
-   * Waits until all nodes have had the expected view for `CALM_MS` since the test last acted. Returns false on
-   * timeout.
+   * Waits until all nodes have had the expected view for `CALM_MS` since the test last acted. Returns the
+   * measurements that show it, or undefined on timeout.
    */
-  async settled(untilMs: number, actedMs = this.cluster.time.nowMs()): Promise<boolean> {
+  async settled(
+    untilMs: number,
+    actedMs = this.cluster.time.nowMs(),
+  ): Promise<readonly HostMeasurement[] | undefined> {
     while (await this.cluster.agree(untilMs)) {
       const calmMs = this.cluster.time.nowMs() - Math.max(actedMs, this.cluster.viewChangedMs)
       await this.sleep(Math.max(0, CALM_MS - Math.max(0, calmMs)))
       const collected = await this.cluster.collect()
-      if (collected.every(({ collected: { observed } }) => observed.disagreeing === 0)) return true
+      if (collected.every(({ collected: { observed } }) => observed.disagreeing === 0)) return collected
     }
-    return false
+    return undefined
   }
 
   /** Restarts killed or stopped processes at the same addresses, and waits for convergence. */
@@ -124,9 +127,10 @@ export class LoadTest {
     await cluster.begin()
     const atMs = await cluster.startNodes(restored)
     await cluster.expect(() => allUp(cluster.uids))
-    if (!(await this.settled(cluster.deadline.atMs)))
+    const converged = await this.settled(cluster.deadline.atMs)
+    if (converged === undefined)
       throw new LoadTimeout(`the cluster did not recover from ${this.scenario} within --timeout`)
-    return this.collectResult({ atMs }, restored)
+    return this.collectResult({ atMs }, restored, converged)
   }
 
   /** Rejects with `LiveFailure` if the test is aborted. */
@@ -134,8 +138,12 @@ export class LoadTest {
     return this.cluster.sleep(ms)
   }
 
-  private async collectResult(outcome: ActionOutcome, targeted: readonly LoadHost[]): Promise<ViewResult> {
-    const collected = await this.cluster.collect()
+  private async collectResult(
+    outcome: ActionOutcome,
+    targeted: readonly LoadHost[],
+    measured?: readonly HostMeasurement[],
+  ): Promise<ViewResult> {
+    const collected = measured ?? (await this.cluster.collect())
     await this.cluster.takeNotes()
     const result = this.resultOf(outcome, targeted, collected)
     const { timeline } = this.cluster.ledger
