@@ -32,7 +32,9 @@ export function bytesOfText(value: unknown, where: string): Uint8Array {
 
 /** Converts a payload to bytes. Throws `ERR_SKEIN_INVALID_OPTION` if it is neither bytes nor a string. */
 export function bytesFor(topic: string, payload: unknown): Uint8Array {
-  return isBytes(payload) ? payload : bytesOfText(payload, `the payload for ${JSON.stringify(topic)}`)
+  if (typeof payload === 'string') return Buffer.from(payload)
+  if (isBytes(payload)) return payload
+  throw notBytes(payload, `the payload for ${JSON.stringify(topic)}`, PAYLOAD)
 }
 
 /** Copies `bytes[from..to)` into a buffer of its own. `slice` would zero the new memory first. */
