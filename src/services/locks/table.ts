@@ -4,6 +4,7 @@
  * fencing token, or with the current holder. `LockTableServer` does the messaging.
  */
 import type { Uid } from '../../core/model/address.js'
+import { ShortLivedMap } from '../../platform/short-lived-map.js'
 import { LOCK_LIMITS } from './limits.js'
 import type { ClaimEntry, Report, Verdict } from './protocol.js'
 
@@ -12,7 +13,7 @@ interface Claimant {
   readonly nodeId: string
   /** The sequence number of its last report, or 0 if its claims come from the previous table. */
   number: number
-  readonly claims: Map<number, Claim>
+  readonly claims: ShortLivedMap<number, Claim>
   /** Verdicts that are not sent yet, by claim id. */
   readonly verdicts: Map<number, Verdict[1]>
 }
@@ -57,7 +58,7 @@ export interface ClaimStatus {
 
 export class LockTable {
   readonly #claimants = new Map<Uid, Claimant>()
-  readonly #queues = new Map<string, Queue>()
+  readonly #queues = new ShortLivedMap<string, Queue>()
   /** Names whose queue has changed since `decide`. */
   readonly #changedNames = new Set<string>()
   /** Members with unsent verdicts. */
@@ -102,7 +103,7 @@ export class LockTable {
       uid,
       nodeId,
       number: 0,
-      claims: new Map(),
+      claims: new ShortLivedMap(),
       verdicts: new Map(),
     }
     this.#claimants.set(uid, claimant)
