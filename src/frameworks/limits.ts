@@ -41,8 +41,6 @@ export const FRAMEWORK_LIMITS = {
   /** Unconfirmed events per NestJS client, and their bytes. Further events are queued. */
   eventsInFlightMax: 4096,
   eventsInFlightBytesMax: 4 * 1024 * 1024,
-  /** Size of the pool of unused abort controllers. */
-  spareSignalsMax: 1024,
   /** Bytes of one response stream that a server buffers for a slow client. */
   unsentValuesBytesMax: 64 * 1024 * 1024,
   /** How long a client waits for each value that the end of its stream has overtaken. */

@@ -35,6 +35,33 @@ export function sharedController(): AbortController {
   return controller
 }
 
+/**
+ * Cancels the requests that skein makes for one call. An `AbortController` would be a large share of the
+ * call's cost. Its signal has only what a request uses, so it must not reach the application.
+ */
+export class Cancellation {
+  aborted = false
+  #listeners: readonly Task[] = []
+
+  get signal(): AbortSignal {
+    return this as unknown as AbortSignal
+  }
+
+  addEventListener(_type: 'abort', listener: Task): void {
+    this.#listeners = [...this.#listeners, listener]
+  }
+
+  removeEventListener(_type: 'abort', listener: Task): void {
+    this.#listeners = this.#listeners.filter((other) => other !== listener)
+  }
+
+  abort(): void {
+    if (this.aborted) return
+    this.aborted = true
+    for (const listener of this.#listeners) listener.call(this)
+  }
+}
+
 function fire(this: AbortSignal): void {
   const given = waiting.get(this)
   const tasks = typeof given === 'function' ? new Set([given]) : (given ?? new Set<Task>())

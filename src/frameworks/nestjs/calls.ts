@@ -7,8 +7,9 @@
  */
 import { SkeinError } from '../../errors.js'
 import type { Cluster } from '../../node/skein-node.js'
-import { whenAborted } from '../../options/signals.js'
+import { Cancellation } from '../../options/signals.js'
 import { processWide } from '../../platform/process-wide.js'
+import { ShortLivedMap } from '../../platform/short-lived-map.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { receivePackets } from '../packets.js'
 import { decodeFrame, type EndFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'
@@ -19,18 +20,8 @@ export interface CallListener {
 }
 
 /** The open calls of this process, by call number. */
-const OPEN_CALLS = processWide('nestCalls', new Map<number, OpenCall>())
+const OPEN_CALLS = processWide('nestCalls', new ShortLivedMap<number, OpenCall>())
 const CALL_NUMBERS = processWide('nestCallNumbers', { last: 0 })
-
-/** A pool of controllers that never aborted. Creating one is a large share of the cost of a call. */
-const SPARE_CONTROLLERS: AbortController[] = []
-
-function reusableController(): AbortController {
-  const controller = new AbortController()
-  // Speed: this task keeps the signal's listener in place between calls.
-  whenAborted(controller.signal, () => {})
-  return controller
-}
 
 const INBOXES = processWide(
   'nestInboxes',
@@ -62,7 +53,7 @@ export class OpenCall {
   next: OpenCall | undefined
   readonly number = ++CALL_NUMBERS.last
   readonly #listener: CallListener
-  readonly #abort = SPARE_CONTROLLERS.pop() ?? reusableController()
+  readonly #abort = new Cancellation()
   #received = 0
   /** Set if the final response overtook some values. The timer limits the wait for them. */
   #earlyEnd: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined
@@ -99,7 +90,6 @@ export class OpenCall {
       return
     }
     this.#unregister()
-    if (SPARE_CONTROLLERS.length < LIMITS.spareSignalsMax) SPARE_CONTROLLERS.push(this.#abort)
     this.#listener.onPacket(packet, true)
   }
 

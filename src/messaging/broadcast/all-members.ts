@@ -10,6 +10,8 @@ import type { Member } from '../../core/model/model.js'
 import { isInService } from '../../core/model/serving.js'
 import { flag, integer, text } from '../../options/checks.js'
 import { synchronous } from '../../options/predicate.js'
+import { Cancellation } from '../../options/signals.js'
+import { ShortLivedMap } from '../../platform/short-lived-map.js'
 import { bytesFor, type Payload } from '../bytes.js'
 import { callCheck, copyOptions } from '../call-options.js'
 import { readAnswer, typeOf } from '../codecs/message-type.js'
@@ -45,7 +47,7 @@ const checkOptions = callCheck<RequestAllOptions>({
 })
 
 export class AllMembers {
-  private readonly collectors = new Set<Collector<unknown>>()
+  private readonly collectors = new ShortLivedMap<Cancellation, Collector<unknown>>()
   private readonly numbering = new Numbering()
   private readonly responder: Responder
   private readonly delegate: Delegate
@@ -72,7 +74,8 @@ export class AllMembers {
   }
 
   onUnreachable(members: readonly Member[]): void {
-    for (const collector of [...this.collectors]) for (const { uid } of members) collector.giveUp(uid)
+    for (const collector of [...this.collectors.values()])
+      for (const { uid } of members) collector.giveUp(uid)
   }
 
   /** Clears the state of a removed member. */
@@ -98,7 +101,7 @@ export class AllMembers {
     integer(0, CORE_LIMITS.membersMax)(directMax, 'directMax')
     const timeoutMs = endpoint.timeoutOf(givenMs)
     const members = this.selectMembers(options)
-    const controller = new AbortController()
+    const cancellation = new Cancellation()
     const collector = new Collector<unknown>(members, {
       topic,
       signal: signal ?? undefined,
@@ -106,15 +109,15 @@ export class AllMembers {
       unsent: (error) =>
         void endpoint.topics.meter.request(topic, () => Promise.reject(error)).catch(() => {}),
       ended: () => {
-        this.collectors.delete(collector)
-        controller.abort(null)
+        this.collectors.delete(cancellation)
+        cancellation.abort()
       },
     })
     const untilMs = endpoint.plane.nowMs() + timeoutMs
-    const asked = { topic, bytes, untilMs, signal: controller.signal }
+    const asked = { topic, bytes, untilMs, signal: cancellation.signal }
     const delegation = members.length > directMax ? this.delegationOf(asked, members.length) : undefined
-    const direct = { timeoutMs, headers, signal: controller.signal }
-    this.collectors.add(collector)
+    const direct = { timeoutMs, headers, signal: cancellation.signal }
+    this.collectors.set(cancellation, collector)
     turn?.awaitsUntilEnd()
     const saved = turn?.request({
       to: undefined,

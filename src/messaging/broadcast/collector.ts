@@ -106,8 +106,9 @@ export class Collector<T> implements Answers<T> {
       while (this.#unread.length > 0 || this.#end === undefined) {
         const batch = this.#unread
         this.#unread = []
-        if (batch.length > 0) yield* batch
-        else
+        // Speed: `yield*` would wrap each answer in further promises.
+        for (const answer of batch) yield answer
+        if (batch.length === 0)
           await new Promise<void>((resolve) => {
             this.#wake = resolve
           })
