@@ -176,10 +176,15 @@ export class Deployer {
     }
   }
 
-  /** True if no other machine can load the states that these may have written. */
+  /** True if no other machine can load the states that these may have written. Only a member that is up gets units. */
   #takesVersion(machines: readonly Machine[]): boolean {
     const others = this.fleet.machines.filter((machine) => !machines.includes(machine))
-    return others.length === 0 || newestRelease(machines).stateVersion > newestRelease(others).stateVersion
+    const { stateVersion } = newestRelease(machines)
+    const isUp = ({ node }: Machine) =>
+      machines[0]!.node.members.some(({ uid, status }) => uid === node.self.uid && status === 'up')
+    const lacksVersion = (other: Machine) =>
+      stateVersion > 0 && (other.release.stateVersion < stateVersion || !isUp(other))
+    return others.every(lacksVersion)
   }
 
   async #keepVersion(leavers: readonly Machine[]): Promise<void> {
