@@ -18,7 +18,7 @@ constexpr uint64_t kWriteBurstNs = 5'000'000;
 constexpr size_t kSmallWriteBytesMax = 8 * 1024;
 // A lane sends its held bytes at this size or age, so that the peer can work during a long phase.
 constexpr size_t kHeldBytesMax = 32 * 1024;
-constexpr uint64_t kHoldNs = 1'000'000;
+constexpr uint64_t kHoldNs = 300'000;
 
 }  // namespace
 
