@@ -31,7 +31,8 @@ export class MessageMeter {
     const links = FrameWriter.prototype as PeerLink
     const [postFast, postAny] = [links['postFast'], links['postAny']]
     const { postStraight } = links
-    const { writeData, writeValue } = StreamTable.prototype
+    const { writeData } = StreamTable.prototype
+    const frame = StreamTable.prototype['frame']
     links.postStraight = function (...args) {
       const isWritten = postStraight.apply(this, args)
       if (isWritten) meter.posted(this, args[0] & 0xff, args[1], args[3])
@@ -51,8 +52,8 @@ export class MessageMeter {
       writeData.call(this, stream, bytes, from, to)
       meter.add(this['link'], stream.topic, to - from)
     }
-    StreamTable.prototype.writeValue = function (stream, payload, bytesMax) {
-      const bytes = writeValue.call(this, stream, payload, bytesMax)
+    StreamTable.prototype['frame'] = function (stream, values, bytesMax) {
+      const bytes = frame.call(this, stream, values, bytesMax)
       meter.add(this['link'], stream.topic, bytes)
       return bytes
     }

@@ -15,7 +15,7 @@ export interface OutgoingOwner {
   /** Requests a call to `step` when the lane has room. */
   onReady(): void
   write(bytes: Uint8Array, from: number, to: number): void
-  /** Frames an encoded value in the outbox, and returns the bytes written: at most `bytesMax`. */
+  /** Sends an encoded value, and returns the credit that it takes: at most `bytesMax`. `refund` may return a part. */
   writeValue(payload: Payload, bytesMax: number): number
   /** The source is exhausted. `returned` is the value with which the source has ended. */
   onSourceEnd(returned?: unknown): void
@@ -74,6 +74,12 @@ export class OutgoingHalf {
     this.creditBytes += bytes + change
     this.unreadBytes -= bytes
     this.wake()
+  }
+
+  /** Returns credit that values have taken, but not needed. */
+  refund(bytes: number): void {
+    this.creditBytes += bytes
+    this.unreadBytes -= bytes
   }
 
   get isReady(): boolean {

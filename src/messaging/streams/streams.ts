@@ -27,7 +27,8 @@ import {
   type StreamHost,
 } from './stream.js'
 import { StreamHandle } from './stream-handle.js'
-import { writeFramed } from './value-writing.js'
+import { TextBatch } from './text-batch.js'
+import { isShortText, writeFramed, writeFramedTexts } from './value-writing.js'
 import { Windows } from './windows.js'
 
 const NO_BYTES = new Uint8Array(0)
@@ -61,6 +62,12 @@ export class StreamTable implements StreamHost {
   private readonly windows = new Windows()
   /** The sum by which the peer has enlarged the windows of the open streams. */
   private peerGrowthBytes = 0
+  /** Flushed before any other data, end or reset, which keeps their order. */
+  private readonly batch = new TextBatch((stream, texts, reservedBytes) => {
+    stream.outgoing.refund(reservedBytes - this.frame(stream, texts, reservedBytes))
+    // Safety: a step now could overtake the write that has caused this flush. The lane's flush serves the queue.
+    this.enqueue(stream)
+  })
 
   constructor(private readonly link: Link) {}
 
@@ -321,6 +328,7 @@ export class StreamTable implements StreamHost {
   }
 
   writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void {
+    this.batch.flush()
     if (this.link.association.ended !== undefined) return
     const { lane } = this
     const at = openData(lane, stream, to - from)
@@ -329,10 +337,24 @@ export class StreamTable implements StreamHost {
   }
 
   writeValue(stream: Stream, payload: Payload, bytesMax: number): number {
+    const { lane, batch } = this
+    if (lane.isDirty && isShortText(payload)) {
+      batch.add(stream, payload, bytesMax)
+      lane.beforeFlush = batch.flush
+      return bytesMax
+    }
+    batch.flush()
+    return this.frame(stream, payload, bytesMax)
+  }
+
+  private frame(stream: Stream, values: Payload | readonly string[], bytesMax: number): number {
     if (this.link.association.ended !== undefined) return bytesMax
     const { lane } = this
     const at = openData(lane, stream, bytesMax)
-    const bytes = writeFramed(lane.outbox.segmentBytes(), at, payload, bytesMax)
+    const target = lane.outbox.segmentBytes()
+    const bytes = Array.isArray(values)
+      ? writeFramedTexts(target, at, values, bytesMax)
+      : writeFramed(target, at, values as Payload, bytesMax)
     this.closeData(lane, bytes)
     return bytes
   }
@@ -345,6 +367,7 @@ export class StreamTable implements StreamHost {
   }
 
   writeEnd(stream: StreamName): void {
+    this.batch.flush()
     this.write(stream, DataKind.streamEnd, NO_BYTES)
   }
 
@@ -354,6 +377,7 @@ export class StreamTable implements StreamHost {
   }
 
   writeReset(stream: StreamName, code: FailureCode, text: string, error?: unknown): void {
+    this.batch.flush()
     this.link.writeErrorDetails(this.lane, code, error)
     this.write(stream, DataKind.streamReset, failureBody(code, text))
   }

@@ -6,6 +6,7 @@ import type { Payload } from '../bytes.js'
 export const LENGTH_BYTES = 4
 /** Speed: up to this length, it is cheaper to assume the largest size of a text than to measure it. */
 const UNMEASURED_LENGTH_MAX = 256
+const LENGTH_GAP = ' '.repeat(LENGTH_BYTES)
 
 /** The two parts of an iterator's `next()`, without the chunk. Their calls must alternate, and must not overlap. */
 export interface ValueSteps {
@@ -24,8 +25,11 @@ export const VALUE_STEPS = new WeakMap<AsyncIterator<Payload>, ValueSteps>()
 /** An upper bound on the size of a framed value. */
 export function framedBytesMax(payload: Payload): number {
   if (typeof payload !== 'string') return LENGTH_BYTES + payload.length
-  const isShort = payload.length <= UNMEASURED_LENGTH_MAX
-  return LENGTH_BYTES + (isShort ? utf8BytesMax(payload) : Buffer.byteLength(payload))
+  return LENGTH_BYTES + (isShortText(payload) ? utf8BytesMax(payload) : Buffer.byteLength(payload))
+}
+
+export function isShortText(payload: Payload): payload is string {
+  return typeof payload === 'string' && payload.length <= UNMEASURED_LENGTH_MAX
 }
 
 /** Writes a framed value, and returns its size. `target` has room for `bytesMax` from `at`, which is enough. */
@@ -34,6 +38,26 @@ export function writeFramed(target: Uint8Array, at: number, payload: Payload, by
   if (typeof payload === 'string')
     length = writeUtf8(target, at + LENGTH_BYTES, payload, bytesMax - LENGTH_BYTES)
   else target.set(payload, at + LENGTH_BYTES)
+  return writeLength(target, at, length)
+}
+
+/** Like `writeFramed` for each text. Speed: ASCII texts, whose lengths are known, need only one conversion. */
+export function writeFramedTexts(
+  target: Uint8Array,
+  from: number,
+  texts: readonly string[],
+  bytesMax: number,
+): number {
+  const joined = texts.join(LENGTH_GAP)
+  const isAscii = writeUtf8(target, from + LENGTH_BYTES, joined, bytesMax - LENGTH_BYTES) === joined.length
+  let at = from
+  for (const text of texts)
+    at += isAscii ? writeLength(target, at, text.length) : writeFramed(target, at, text, framedBytesMax(text))
+  return at - from
+}
+
+/** Returns the size of the framed value. */
+function writeLength(target: Uint8Array, at: number, length: number): number {
   target[at] = length
   target[at + 1] = length >>> 8
   target[at + 2] = length >>> 16

@@ -1,5 +1,6 @@
 /** The iterators at the two ends of a stream of values keep the rules of a generator, without its cost. */
 import { createHook } from 'node:async_hooks'
+import { once } from 'node:events'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { message } from '../../../src/index.js'
 import { ValueChunks } from '../../../src/messaging/codecs/value-chunks.js'
@@ -100,6 +101,46 @@ describe('a stream of values', () => {
     const texts = ['x', 'é', '€', '😀'].flatMap((sign) => lengths.map((length) => sign.repeat(length)))
     const echoed = await test.advanceUntil(all(router.stream(echo, texts)))
     expect(echoed.map((text, at) => text === texts[at])).toEqual(texts.map(() => true))
+  })
+
+  it.each([1, 3])(
+    'keeps the order of short values in %i streams, through many windows, up to an error',
+    async (count) => {
+      const { test, router, service } = await start()
+      const feed = message<number, string>('feed', { stream: 'server' })
+      const VALUES = 12_000
+      // Mostly ASCII, with a rare wide character and a rare long text.
+      const textOf = (stream: number, at: number) =>
+        `${stream} ${at} `.padEnd(at % 997 === 0 ? 300 : (at * 7) % 250, at % 211 === 0 ? '€' : 'x')
+      service.handleStream(feed, async function* (stream) {
+        for (let at = 0; at < VALUES; at++) yield textOf(stream, at)
+        throw new Error('a deliberate failure')
+      })
+      const read = async (stream: number) => {
+        let at = 0
+        const reading = async () => {
+          for await (const text of router.stream(feed, stream)) if (text === textOf(stream, at)) at++
+        }
+        await expect(reading()).rejects.toMatchObject({ code: 'ERR_SKEIN_REMOTE_ERROR' })
+        return at
+      }
+      const streams = Array.from({ length: count }, (_, stream) => read(stream))
+      expect(await test.advanceUntil(Promise.all(streams))).toEqual(streams.map(() => VALUES))
+    },
+  )
+
+  it('sends its short values while the handler waits for the next', async () => {
+    const { test, router, service } = await start()
+    const feed = message<void, number>('feed', { stream: 'server' })
+    service.handleStream(feed, async function* (_, { signal }) {
+      yield* [1, 2, 3]
+      await once(signal, 'abort')
+    })
+    const reading = async () => {
+      for await (const value of router.stream(feed)) if (value === 3) return value
+      return 0
+    }
+    expect(await test.advanceUntil(reading())).toBe(3)
   })
 
   it('creates few promises beyond those of the handler and the loop', async () => {
