@@ -47,16 +47,21 @@ export class KnownFields {
   /** Returns the value without unknown fields. Throws or rejects if it is invalid. */
   readonly conform = (value: unknown): NowOrLater<unknown> => {
     const steps = this.#steps
-    if (!steps.onlyDropsFields()) return run(this.#conformByTests(steps.decoded(value, true)))
+    if (!steps.onlyDropsFields()) return this.#conformCopy(steps.decoded(value, true))
     const given = steps.decoded(value, false)
     return andThen(steps.validate(given), (result) =>
       steps.isJson && isJsonPart(result, given) ? result : prune(given, result, () => true).value,
     )
-  };
+  }
 
-  *#conformByTests(given: unknown): Validations<unknown> {
-    const result = yield this.#validateCopy(given)
-    if (this.#steps.isJson && isJsonPart(given, result)) return given
+  /** Speed: most results keep every field. They need no generator, which V8 is slow to compile. */
+  #conformCopy(given: unknown): NowOrLater<unknown> {
+    return andThen(this.#validateCopy(given), (result) =>
+      this.#steps.isJson && isJsonPart(given, result) ? given : run(this.#conformByTests(given, result)),
+    )
+  }
+
+  *#conformByTests(given: unknown, result: unknown): Validations<unknown> {
     const trial = { given, result, generated: new Set<string>() }
     const isUnneeded = (path: string) => !this.#needed.has(path)
     let pruned = prune(given, result, isUnneeded)
