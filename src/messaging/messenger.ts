@@ -89,7 +89,12 @@ export abstract class Messenger<To> implements Messaging<To> {
   request<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
     const { meter } = this.#topics
     if (!meter.isOn && CALL_TRACERS.size === 0) return this[UNMEASURED](to, topic, value, options)
-    return meter.request(topic, this[UNMEASURED].bind(this, to, topic, value, options)) as Promise<Out>
+    return meter.request(topic, this.#unmeasured.bind(this, to, topic, value, options)) as Promise<Out>
+  }
+
+  /** Speed: V8 takes 1 µs to bind a method whose key is a symbol. */
+  #unmeasured(to: To, topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<unknown> {
+    return this[UNMEASURED](to, topic, value, options)
   }
 
   [UNMEASURED]<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
@@ -211,7 +216,12 @@ class NamedPeer<To> implements Peer {
   request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
     const { meter } = this.#link.endpoint.topics
     if (!meter.isOn && CALL_TRACERS.size === 0) return this[UNMEASURED](topic, value, options)
-    return meter.request(topic, this[UNMEASURED].bind(this, topic, value, options)) as Promise<Out>
+    return meter.request(topic, this.#unmeasured.bind(this, topic, value, options)) as Promise<Out>
+  }
+
+  /** Speed: V8 takes 1 µs to bind a method whose key is a symbol. */
+  #unmeasured(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<unknown> {
+    return this[UNMEASURED](topic, value, options)
   }
 
   [UNMEASURED]<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
