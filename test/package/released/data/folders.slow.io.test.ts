@@ -200,3 +200,25 @@ test.concurrent.for(releasesWith('versioned'))(
     expect(troubles).toEqual([])
   },
 )
+
+/** Each ride has two dates, a text that looks like a date, and has deleted the nested field `pets`. */
+test.concurrent.for(releasesWith('dated'))(
+  'a crashed node of %s has the dates and the nested fields of its JSON states',
+  async (release, context) => {
+    const { folder, troubles, start } = unpack(`dated-${release}`, context)
+    const node = await start({ nodeId: 'a', listen: '127.0.0.1:17972', dataDir: folder })
+    const rides = node.sharded('rides', {
+      shards: 2,
+      state: { pickupAt: null, stops: [], limits: { seats: 4, pets: 1, bags: 2 } },
+      handle: dispatch(on(read, (_, ride) => ride, { readOnly: true })),
+    })
+    for (const i of indexes(4))
+      expect(await rides.entity(`r${i}`).request(read)).toEqual({
+        pickupAt: new Date(i * 1000),
+        stops: [{ at: new Date(i * 1000 + 1) }],
+        limits: { seats: 4, bags: 2 },
+        note: '2027-01-09T11:30:00.000Z',
+      })
+    expect(troubles).toEqual([])
+  },
+)
