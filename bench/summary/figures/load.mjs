@@ -2,7 +2,7 @@
 import { medians, range, table } from '../../lib/markdown.mjs'
 import { median, spread } from '../../lib/statistics.mjs'
 
-const LOAD_TEST = { page: 'docs/reference/load-test.md', showsFailures: true }
+const LOAD_TEST = { page: 'docs/lab/load-test.md', showsFailures: true }
 
 /** The line of a scenario in each run. It is undefined for a run that was aborted earlier. */
 const linesOf = (runs, kind) => runs.map((lines) => lines.find(({ scenario }) => scenario?.startsWith(kind)))

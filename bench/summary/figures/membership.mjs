@@ -57,7 +57,7 @@ function accuracyHeadline(text) {
 
 /** The output states its own method, and is the same on every machine. */
 export const accuracy = {
-  page: 'docs/reference/accuracy.md',
+  page: 'docs/lab/accuracy.md',
   command: 'skein accuracy --quick',
   seconds: 60,
   output: 'text',
@@ -110,7 +110,7 @@ export const serf = {
 }
 
 export const simulator = {
-  page: 'docs/internals/simulator.md',
+  page: 'docs/lab/simulator.md',
   command: 'skein simulate --scenario scale --nodes 1000 --seed 1',
   smoke: '--nodes 100',
   seconds: 30,

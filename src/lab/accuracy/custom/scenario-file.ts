@@ -1,4 +1,4 @@
-/** Reads and validates a custom scenario file. `docs/reference/accuracy.md` describes the format. */
+/** Reads and validates a custom scenario file. `docs/lab/accuracy.md` describes the format. */
 import { SkeinError } from '../../../errors.js'
 import { type Check, flag, integer, listOf, oneOf, real, text } from '../../../options/checks.js'
 import { InvalidOptionError } from '../../../options/invalid-option.js'

@@ -1,5 +1,5 @@
 /**
- * The live engine (C in `docs/reference/accuracy.md`): injects real faults into live processes. Runs one
+ * The live engine (C in `docs/lab/accuracy.md`): injects real faults into live processes. Runs one
  * cluster at a time to avoid CPU contention.
  */
 import { mix } from '../../../core/model/hash.js'

@@ -1,5 +1,5 @@
 /**
- * Encodes skein's trace format (see `docs/reference/accuracy.md`). Times are per-link deltas in microseconds,
+ * Encodes skein's trace format (see `docs/lab/accuracy.md`). Times are per-link deltas in microseconds,
  * which gzip compresses to 4 to 5 bytes per heartbeat instead of 10.
  */
 import type { LinkInfo } from './trace.js'

@@ -23,7 +23,7 @@ export interface Scenario {
 
 /**
  * The settings that a plan omits, and towards which failing plans are shrunk. Saved plans depend on these values,
- * so they never change. Some differ from the defaults of `joinCluster`: see docs/internals/simulator.md.
+ * so they never change. Some differ from the defaults of `joinCluster`: see docs/lab/simulator.md.
  */
 export const PLAN_DEFAULTS: PlanSettings = {
   engine: 'typescript',
