@@ -1,6 +1,6 @@
 # Builds an image with the `skein` command from this repository:
 #
-#   docker build --file docs/operating/kubernetes/Dockerfile --tag skein:0.9.0 .
+#   docker build --file docs/operating/kubernetes/Dockerfile --tag skein:0.10.0 .
 #
 # For your own service, replace `npm pack` and `npm install` with your `npm ci`, and set ENTRYPOINT to
 # ["node", "service.mjs"].

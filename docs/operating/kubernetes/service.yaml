@@ -81,7 +81,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: instance
-          image: skein:0.9.0
+          image: skein:0.10.0
           command: [node, program/main.mjs]
           env:
             - name: POD_NAME
