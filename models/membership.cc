@@ -111,7 +111,7 @@ bool strategyAccepts(Strategy strategy, Set members, Set here) {
   }
 }
 
-// Q8. `countingOf` in src/core/quorum.
+// Q8. `countingOf` in src/membership/quorum.
 void chooseCounting(View view, int leader, Set restarted = 0) {
   Set listed = is(IgnoresSilent) ? 0 : row.silent & ~get(view, REMOVED);
   Set staying = listed & votersOf(view) & ~get(view, MARKED) & ~get(view, EXITING) & ~(is(RestartedStays) ? 0 : restarted);
@@ -137,7 +137,7 @@ bool mayOtherSideSurvive(View view, Set voters, Set here) {
   return staying != voters && others & ~exiting && mayBeEnough[staying][others] && !isEnough[staying][staying & here];
 }
 
-// Q2. `VotingMembers.isQuorumOf` in src/core/quorum.
+// Q2. `VotingMembers.isQuorumOf` in src/membership/quorum.
 bool isQuorumOf(View view, Set voters, Set acks, bool skipsThirdTest) {
   Set here = voters & acks, committed = voters & get(view, COMMITTED);
   auto accepts = [&](Set members) { return isEnough[members][members & here]; };
@@ -200,7 +200,7 @@ struct Step {
   bool isFull;  // Every voter without an ack must be marked.
 };
 
-// Q1. `Epochs.computeConverged` in src/core/convergence.
+// Q1. `Epochs.computeConverged` in src/membership/convergence.
 template <class Found> void possibleSteps(const State& s, const std::vector<View>& merges, Found found) {
   EACH_SUBSET(acks, all & ~s.stopped) {
     View known = 0;
@@ -236,7 +236,7 @@ template <class Found> void possibleSteps(const State& s, const std::vector<View
   }
 }
 
-// The states after a step whose epoch began in the view `begun`. `LeaderActions` in src/core/convergence.
+// The states after a step whose epoch began in the view `begun`. `LeaderActions` in src/membership/convergence.
 template <class Emit> void outcomes(const State& s, const std::vector<View>& merges, const Step& step, View begun, Emit emit) {
   auto [leader, acks, view, hidden, ended, isFull] = step;
   bool removesUnmarked = has(SilentExits) && (is(FullSteps) || is(UnmarkedRemoval));
@@ -265,7 +265,7 @@ template <class Emit> void outcomes(const State& s, const std::vector<View>& mer
         View learned = start | admitted | (has(Restarts) && (isFull || needsFullStep) ? lateMarks : 0);
         EACH_NODE(n, acks) t.views[n] |= learned | led;
         // Nodes ignore gossip from marked members, except an exit confirmation. A member that has exited or is
-        // removed cannot deliver their promotions either: `LostPromotions` in src/core/quorum.
+        // removed cannot deliver their promotions either: `LostPromotions` in src/membership/quorum.
         Set confirmed = get(view, EXITED) & ~get(view, REMOVED);  // The view has all that these knew.
         Set silenced = get(start, REMOVED) | (s.restarted & get(start, MARKED)) | confirmed;
         if (!hidden) t.dropLost(put(UP, all), view, all & ~acks & ~silenced);

@@ -11,7 +11,7 @@ import { dirname, join, sep } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildDashboard, DASHBOARD_STAMP, dashboardOutputs, isDashboardFile } from './build/dashboard.mjs'
 import { buildDeclarations } from './build/declarations.mjs'
-import { buildEntries, exportsAmong } from './build/entries.mjs'
+import { buildEntries, COMMAND, exportsAmong } from './build/entries.mjs'
 import { buildPages, isPageFile, pageOutputsOf } from './build/pages.mjs'
 
 const root = join(dirname(fileURLToPath(import.meta.url)), '..')
@@ -42,6 +42,7 @@ async function buildTypeScript() {
   const sources = files.filter((path) => !isDashboardFile(path) && (path.endsWith('.ts') || isPageFile(path)))
   const entries = exportsAmong(sources)
   const outputs = new Set([
+    `${COMMAND}.js`,
     ...sources.flatMap(outputsOf),
     ...entries.flatMap(([name, module]) => [
       `entries/${name}.js`,

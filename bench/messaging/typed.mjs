@@ -81,7 +81,7 @@ async function compare() {
     asked.some(({ name, beside }) => [name, beside].includes(one.name)),
   ).map((one) => {
     const checkout = one.isOther ? resolve(flags.with) : here
-    if (!existsSync(join(checkout, 'dist/index.js')))
+    if (!existsSync(join(checkout, 'dist/entries/index.js')))
       usageError(`${checkout} is not built: run npm run build there`)
     return { ...one, checkout }
   })

@@ -1,6 +1,6 @@
 /** A realistic cluster state as one delta, as sent to a joiner or after a partition heals. */
-import { makeUid, NO_UID } from '../../src/core/model/address.js'
-import type { Delta } from '../../src/core/model/model.js'
+import { makeUid, NO_UID } from '../../src/base/address.js'
+import type { Delta } from '../../src/membership/model/model.js'
 
 const STARTED_AT_MS = 1_700_000_000_000
 

@@ -64,7 +64,7 @@ const subject = SUBJECTS[flags.of]
 const checkouts = { here: fileURLToPath(new URL('../..', import.meta.url)), there: resolve(flags.with) }
 if (flags.with === '') usageError('--with is missing: name the checkout to compare this one with')
 for (const checkout of Object.values(checkouts))
-  if (!existsSync(join(checkout, 'dist/index.js')))
+  if (!existsSync(join(checkout, 'dist/entries/index.js')))
     usageError(`${checkout} is not built: run npm run build there`)
 
 const taken = { here: [], there: [] }

@@ -12,7 +12,7 @@ bool VersionsOverlap(const Hello& hello) {
   return hello.version_min <= limits::kProtocolVersionMax && hello.version_max >= limits::kProtocolVersionMin;
 }
 
-// The address of a peer that cannot be dialled. See `placeholderAddress` in src/core/model/address.ts.
+// The address of a peer that cannot be dialled. See `placeholderAddress` in src/base/address.ts.
 Endpoint Placeholder(const std::string& host, Uid uid) {
   std::string named = host + '%';
   for (int shift = 60; shift >= 0; shift -= 4) named += "0123456789abcdef"[(uid >> shift) & 0xf];

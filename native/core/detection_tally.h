@@ -1,6 +1,6 @@
 // Quality-of-service statistics for one peer's detector (Chen, Toueg and Aguilera, 2002), in which a
 // "mistake" is a false positive. Shadows give the same figures for alternative thresholds. The TypeScript
-// equivalent is `src/detectors/detection-tally.ts`.
+// equivalent is `src/transport/detectors/detection-tally.ts`.
 #pragma once
 
 #include <array>

@@ -37,7 +37,7 @@ inline constexpr uint32_t kLookupTimeoutMs = 8000;
 inline constexpr uint32_t kAnswerFreshMs = 5000;
 inline constexpr uint32_t kMissingNameMs = 30'000;
 inline constexpr uint32_t kLookupThreadsMax = 2;
-// The pauses after failed lookups. See `src/platform/name-lookups.ts`.
+// The pauses after failed lookups. See `src/base/platform/name-lookups.ts`.
 inline constexpr uint32_t kLookupPauseMinMs = 125;
 inline constexpr uint32_t kLookupPauseMaxMs = 4000;
 inline constexpr uint32_t kLookupPromptAnswerMs = 1000;

@@ -1,7 +1,7 @@
 // Extends this node's failure detection timeouts while it shows signs of local trouble. The evidence
 // accumulates and decays exponentially. This is a continuous form of Lifeguard's local health multiplier
 // (Dadgar, Phillips, Currey, "Lifeguard: Local Health Awareness for More Accurate Failure Detection", 2018,
-// section IV). The TypeScript equivalent is `src/detectors/local-health.ts`.
+// section IV). The TypeScript equivalent is `src/transport/detectors/local-health.ts`.
 #pragma once
 
 #include <algorithm>

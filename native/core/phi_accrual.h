@@ -2,7 +2,7 @@
 // normal distribution, an acceptable pause added to the mean, and a minimum deviation.
 //
 // On TCP, packet loss causes a silence and then a burst. The burst is sampled by its send times. The caller
-// passes monotonic milliseconds. The TypeScript equivalent is `src/detectors/phi-sent.ts`.
+// passes monotonic milliseconds. The TypeScript equivalent is `src/transport/detectors/phi-sent.ts`.
 #pragma once
 
 #include <cstddef>

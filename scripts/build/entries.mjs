@@ -17,7 +17,8 @@ const { exports } = JSON.parse(readFileSync(new URL('../../package.json', import
 const EXPORTS = Object.entries(exports).flatMap(([path, { types }]) =>
   types === undefined ? [] : [[path.slice(2) || 'index', types.replace(/^\.\/dist\/types\/|\.d\.ts$/g, '')]],
 )
-const COMMAND = 'cli/main'
+/** The executable, relative to dist and without its extension. Its source is src/main.ts. */
+export const COMMAND = 'cli/main'
 /** Files that are copied into dist/entries unchanged. */
 const RUNTIME = new URL('./runtime/', import.meta.url)
 /** Never called. File tracers follow this path, and bundlers do not: see runtime/traced-files.js. */
@@ -33,7 +34,7 @@ export async function buildEntries(dist, sources) {
   const entries = exportsAmong(sources)
   const inputs = [...entries, ['agent', 'cli/agent']]
     .map(([name, module]) => [`entries/${name}`, module])
-    .concat([[COMMAND, COMMAND]])
+    .concat([[COMMAND, 'main']])
     .filter(([, module]) => sources.includes(`${module}.ts`))
   const chunks = await bundle(dist, inputs)
   chmodSync(join(dist, `${COMMAND}.js`), 0o755)
@@ -75,9 +76,9 @@ async function bundle(dist, inputs) {
     plugins: [
       KEEP_VERSION_CHECK,
       relocateUrls(src),
-      collectImports((id) => id === join(src, 'index.ts'), core),
+      collectImports((id) => id === join(src, 'node/index.ts'), core),
       collectImports((id) => id.startsWith(join(src, 'cli/operate')), base),
-      collectImports((id) => id === join(src, 'subpaths/transport.ts'), transport),
+      collectImports((id) => id === join(src, 'node/subpaths/transport.ts'), transport),
       collectImports((id) => id === netTransport, net),
       FINISH,
     ],
@@ -135,7 +136,7 @@ function relocateUrls(src) {
     const ownUrl = `new URL('../${moduleOf(id)}.js', import.meta.url).href`
     return code.replace(/(?:'(\.[^']*)\.js',\s*)?import\.meta\.url/g, (match, path) => {
       const file = path === undefined ? undefined : join(dirname(id), `${path}.ts`)
-      if (file === undefined || !existsSync(file) || moduleOf(file) === COMMAND)
+      if (file === undefined || !existsSync(file))
         return match.replace('import.meta.url', ownUrl)
       const name = `${moduleOf(file).replaceAll('/', '-')}.js`
       if (!workers.has(name)) this.emitFile({ type: 'chunk', id: file, fileName: `entries/${name}` })

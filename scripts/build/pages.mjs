@@ -10,7 +10,7 @@ const LICENSE = /^licen[cs]e/i
 
 /** Whether a path relative to src is browser-only code. Node.js also imports the shared text formatting. */
 export function isPageFile(path) {
-  return basename(dirname(path)) === 'page' && path !== 'page/format.ts'
+  return basename(dirname(path)) === 'page' && path !== 'operate/page/format.ts'
 }
 
 /** The outputs for one source file, relative to dist. */

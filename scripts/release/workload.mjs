@@ -5,7 +5,7 @@ const PATIENT = { timeoutMs: 120_000 }
 
 /** Leaves the nodes' `dataDir`s in `folder`. `onObject` gets what is written to an object store. */
 export async function exercise(load, folder, onObject) {
-  const { connectCluster, joinCluster, keepMajority } = await load('dist/index.js')
+  const { connectCluster, joinCluster, keepMajority } = await load('dist/node/index.js')
   const { objectSnapshots } = await load('dist/services/snapshots/index.js')
   const nodes = []
   const options = { name: 'shop', transport: 'net', listen: '127.0.0.1:0' }

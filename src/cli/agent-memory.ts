@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { homedir } from 'node:os'
 import { isAbsolute, join } from 'node:path'
-import { parseAddress } from '../core/model/address.js'
+import { parseAddress } from '../base/address.js'
 import { MembersFile } from '../services/storage/members-file.js'
 
 export interface RememberedNode {

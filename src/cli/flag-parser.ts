@@ -1,6 +1,6 @@
 /** Adapts the library's setting parsers to commander, which adds the flag's name to the error. */
 import { InvalidArgumentError } from 'commander'
-import { isSkeinError } from '../errors.js'
+import { isSkeinError } from '../base/errors.js'
 import { BadSetting } from '../node/settings/bad-setting.js'
 
 export function flagParser<T>(parse: (text: string, before?: T) => T): (text: string, before?: T) => T {

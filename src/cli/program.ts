@@ -9,7 +9,7 @@ const { version } = createRequire(import.meta.url)('../../package.json') as { ve
 /** In the order of `skein --help`. */
 const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   agent: async () => (await import('./agent-command.js')).agentCommand(),
-  demo: async () => (await import('./demo/demo-command.js')).demoCommand(),
+  demo: async () => (await import('../lab/commands/demo/demo-command.js')).demoCommand(),
   call: async () => (await import('./call/call-command.js')).callCommand(),
   members: async () => (await import('./operate/members-command.js')).membersCommand(),
   watch: async () => (await import('./watch/watch-command.js')).watchCommand(),
@@ -22,9 +22,9 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   found: async () => (await import('./operate/found-command.js')).foundCommand(),
   leave: async () => (await import('./operate/leave-command.js')).leaveCommand(),
   decide: async () => (await import('./decide/decide-command.js')).decideCommand(),
-  simulate: async () => (await import('./simulate/simulate-command.js')).simulateCommand(),
-  accuracy: async () => (await import('./accuracy/accuracy-command.js')).accuracyCommand(),
-  load: async () => (await import('./load/load-command.js')).loadCommand(),
+  simulate: async () => (await import('../lab/commands/simulate/simulate-command.js')).simulateCommand(),
+  accuracy: async () => (await import('../lab/commands/accuracy/accuracy-command.js')).accuracyCommand(),
+  load: async () => (await import('../lab/commands/load/load-command.js')).loadCommand(),
 }
 
 /** `words` are the arguments. Loads only the command that they name, or all commands if they name none. */

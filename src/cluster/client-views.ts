@@ -4,7 +4,7 @@
  */
 
 import { createHash } from 'node:crypto'
-import type { ClusterState, Member } from '../core/model/model.js'
+import type { ClusterState, Member } from '../membership/model/model.js'
 import { RequestDeclined } from '../messaging/failures.js'
 import * as json from '../wire/json.js'
 import type { Membership } from './membership.js'

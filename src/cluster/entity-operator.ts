@@ -1,7 +1,7 @@
 /** The types of `cluster.operator.entities(name)`, and the validation of an entity to import. */
-import { integer, text } from '../options/checks.js'
-import { InvalidOptionError } from '../options/invalid-option.js'
-import { namesOf, Reader } from '../options/reader.js'
+import { integer, text } from '../base/options/checks.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
+import { namesOf, Reader } from '../base/options/reader.js'
 
 /** An entity's saved state, as plain JSON data. It has either `state` or `base64`. */
 export interface StoredEntity {

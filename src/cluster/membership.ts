@@ -1,5 +1,5 @@
 /** The public membership and messaging API of a node. `MemberNode` implements it. */
-import type { ClusterState, Member } from '../core/model/model.js'
+import type { ClusterState, Member } from '../membership/model/model.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import type { Payload } from '../messaging/bytes.js'
 import type { Fixed, Sendable } from '../messaging/codecs/message-type.js'

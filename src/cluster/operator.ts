@@ -1,7 +1,7 @@
 /** The diagnostic API at `cluster.operator`, for operating and benchmarking tools. */
 
-import type { WhatIf } from '../core/downing/decide-all.js'
-import type { Troubles } from '../core/view/troubles.js'
+import type { WhatIf } from '../membership/downing/decide-all.js'
+import type { Troubles } from '../membership/view/troubles.js'
 import type { AuthorityFacts } from './diagnostics/authority-facts.js'
 import type { CallReport } from './diagnostics/call-report.js'
 import type { EntityLoad } from './diagnostics/entity-load.js'

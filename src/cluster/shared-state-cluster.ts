@@ -2,7 +2,7 @@
  * The node as its services see it. Its `state` has the member lists that the nodes of one process share, not
  * copies, so whatever services cache per list is shared too.
  */
-import type { ClusterState, Member } from '../core/model/model.js'
+import type { ClusterState, Member } from '../membership/model/model.js'
 import type { ServiceCluster } from './service-runtime.js'
 
 export class SharedStateCluster implements ServiceCluster {

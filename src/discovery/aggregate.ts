@@ -1,7 +1,7 @@
 /** Combines several discoveries into one. */
-import { integer, listOf } from '../options/checks.js'
-import { Reader } from '../options/reader.js'
-import { forgetAbort, sharedController, whenAborted } from '../options/signals.js'
+import { integer, listOf } from '../base/options/checks.js'
+import { Reader } from '../base/options/reader.js'
+import { forgetAbort, sharedController, whenAborted } from '../base/options/signals.js'
 import { distinct } from './contact-points.js'
 import { aborted, type ContactPoint, type Discovery, discoveryOption } from './discovery.js'
 import { terminatingOf, withTerminating } from './endpoint-notes.js'

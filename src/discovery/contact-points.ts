@@ -1,7 +1,7 @@
 /** Validates, formats and deduplicates contact points from any source. */
-import { formatAddress } from '../core/model/address.js'
-import { endpoint } from '../options/checks.js'
-import { InvalidOptionError } from '../options/invalid-option.js'
+import { formatAddress } from '../base/address.js'
+import { endpoint } from '../base/options/checks.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { type ContactPoint, DiscoveryError } from './discovery.js'
 import { isPreferred } from './endpoint-notes.js'
 import { DISCOVERY_LIMITS } from './limits.js'

@@ -1,9 +1,9 @@
 /**
  * The interface and errors of discovery. A discovery only supplies addresses; bootstrap decides when to look.
  */
-import { brandClass, SkeinError } from '../errors.js'
-import type { Check } from '../options/checks.js'
-import { InvalidOptionError } from '../options/invalid-option.js'
+import { brandClass, SkeinError } from '../base/errors.js'
+import type { Check } from '../base/options/checks.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
 
 /** A possible address of a node's management endpoint. */
 export interface ContactPoint {

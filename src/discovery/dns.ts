@@ -1,9 +1,9 @@
 /** Discovery through DNS SRV, A or AAAA records. */
 import type { Resolver } from 'node:dns/promises'
 import { isIP } from 'node:net'
-import { type Check, endpoint, integer, listOf, oneOf } from '../options/checks.js'
-import { InvalidOptionError } from '../options/invalid-option.js'
-import { namesOf, Reader } from '../options/reader.js'
+import { type Check, endpoint, integer, listOf, oneOf } from '../base/options/checks.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
+import { namesOf, Reader } from '../base/options/reader.js'
 import { distinct, formatContactPoint, readContactPoint } from './contact-points.js'
 import {
   aborted,

@@ -1,9 +1,9 @@
 /** Discovery through a file of addresses. */
 import { type Stats, unwatchFile, watchFile } from 'node:fs'
 import { resolve } from 'node:path'
-import { integer, text } from '../options/checks.js'
-import { Reader } from '../options/reader.js'
-import { parseJson } from '../options/text-file.js'
+import { integer, text } from '../base/options/checks.js'
+import { Reader } from '../base/options/reader.js'
+import { parseJson } from '../base/options/text-file.js'
 import { distinct, readContactPoint } from './contact-points.js'
 import { type ContactPoint, type Discovery, DiscoveryError, discoveryErrors } from './discovery.js'
 import { DISCOVERY_LIMITS } from './limits.js'

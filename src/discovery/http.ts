@@ -1,7 +1,7 @@
 /** One HTTP request with a size-limited response. Used for the Kubernetes API and for etcd. */
 import { request as httpRequest, type IncomingHttpHeaders, type IncomingMessage } from 'node:http'
 import { request as httpsRequest, type RequestOptions } from 'node:https'
-import { readAtMost } from '../platform/read-at-most.js'
+import { readAtMost } from '../base/platform/read-at-most.js'
 import type { DiscoveryFailure } from './discovery.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 

@@ -2,9 +2,9 @@
  * `skein/discovery`: finds other nodes through DNS, Kubernetes, a file or a static list.
  * @module skein/discovery
  */
-import '../platform/node-version.js'
+import '../base/platform/node-version.js'
 
-export type { Endpoint } from '../options/checks.js'
+export type { Endpoint } from '../base/options/checks.js'
 export { type AggregateDiscoveryOptions, aggregateDiscovery } from './aggregate.js'
 export {
   type ContactPoint,

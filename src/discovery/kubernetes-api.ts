@@ -3,9 +3,9 @@
  * which throws. A caller that retries uses `attempt`, which returns a classified failure.
  */
 import type { Agent } from 'node:http'
-import { type Check, type Endpoint, endpoint, text } from '../options/checks.js'
-import { InvalidOptionError } from '../options/invalid-option.js'
-import type { Reader } from '../options/reader.js'
+import { type Check, type Endpoint, endpoint, text } from '../base/options/checks.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
+import type { Reader } from '../base/options/reader.js'
 import type { ErrorFactory } from './discovery.js'
 import {
   exchange,

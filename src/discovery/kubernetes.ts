@@ -1,8 +1,8 @@
 /** Discovery through the EndpointSlices of a Kubernetes service. */
 import { Agent } from 'node:https'
-import { oneOf } from '../options/checks.js'
-import { namesOf, Reader } from '../options/reader.js'
-import { queuedLookup } from '../platform/name-lookups.js'
+import { oneOf } from '../base/options/checks.js'
+import { namesOf, Reader } from '../base/options/reader.js'
+import { queuedLookup } from '../base/platform/name-lookups.js'
 import { type Discovery, DiscoveryError, discoveryErrors } from './discovery.js'
 import { jsonIn } from './http.js'
 import {

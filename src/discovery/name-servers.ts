@@ -3,9 +3,9 @@
  * treats SERVFAIL or REFUSED as final.
  */
 import { Resolver } from 'node:dns/promises'
-import { forgetAbort, whenAborted } from '../options/signals.js'
-import { systemClock } from '../time/clock.js'
-import { waitAtMost } from '../time/delays.js'
+import { forgetAbort, whenAborted } from '../base/options/signals.js'
+import { systemClock } from '../base/time/clock.js'
+import { waitAtMost } from '../base/time/delays.js'
 import { DISCOVERY_LIMITS } from './limits.js'
 
 export interface NameServers {

@@ -3,7 +3,7 @@
  * builds the caller's kind of error.
  */
 import { createReadStream } from 'node:fs'
-import { BadText, textOf } from '../options/text-file.js'
+import { BadText, textOf } from '../base/options/text-file.js'
 import type { ErrorFactory } from './discovery.js'
 
 /** Rejects if the file is unreadable, is not text, or exceeds `bytesMax`. */

@@ -1,6 +1,6 @@
 /** Discovery through a fixed list of addresses. */
-import { refuseOptions } from '../options/argument.js'
-import { type Endpoint, endpoint, listOf } from '../options/checks.js'
+import { refuseOptions } from '../base/options/argument.js'
+import { type Endpoint, endpoint, listOf } from '../base/options/checks.js'
 import { formatContactPoint } from './contact-points.js'
 import { aborted, type Discovery } from './discovery.js'
 import { DISCOVERY_LIMITS } from './limits.js'

@@ -1,6 +1,6 @@
 /** Discovery through the system's resolver. Unlike `dnsDiscovery`, it uses search domains and the hosts file. */
-import type { Address } from '../core/model/address.js'
-import { nameLookups } from '../platform/name-lookups.js'
+import type { Address } from '../base/address.js'
+import { nameLookups } from '../base/platform/name-lookups.js'
 import { type Discovery, DiscoveryError } from './discovery.js'
 
 /** The source has answered, and the service has no address. */

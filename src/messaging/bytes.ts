@@ -1,5 +1,5 @@
 /** Type checks and conversions for message payloads. */
-import { SkeinError } from '../errors.js'
+import { SkeinError } from '../base/errors.js'
 
 /** True for any typed array of single bytes, including one from another realm, which `instanceof` misses. */
 export function isBytes(value: unknown): value is Uint8Array {

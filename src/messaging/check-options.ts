@@ -1,9 +1,9 @@
 /** Validates the `messaging` options and applies their defaults. */
 
-import { flag, integer } from '../options/checks.js'
-import { refuseGenerator } from '../options/generator.js'
-import { InvalidOptionError } from '../options/invalid-option.js'
-import { namesOf, type Reader } from '../options/reader.js'
+import { flag, integer } from '../base/options/checks.js'
+import { refuseGenerator } from '../base/options/generator.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
+import { namesOf, type Reader } from '../base/options/reader.js'
 import { MESSAGING_LIMITS as LIMITS } from './limits.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from './options.js'
 import type { Handler } from './types.js'

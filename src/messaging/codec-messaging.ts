@@ -1,7 +1,7 @@
 /** `withCodec`: wraps a byte messaging API so that it sends and receives values. */
 
-import { refuseOptions } from '../options/argument.js'
-import { refuseGenerator } from '../options/generator.js'
+import { refuseOptions } from '../base/options/argument.js'
+import { refuseGenerator } from '../base/options/generator.js'
 import { type Codec, decodeValue, encodeValue } from './codecs/codec.js'
 import { type TypedStream, typedStream } from './codecs/typed-stream.js'
 import { decodeStream, encodeStream, MESSAGE_BYTES_MAX } from './codecs/value-stream.js'

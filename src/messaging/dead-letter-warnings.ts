@@ -1,6 +1,6 @@
 /** Shows the loss of a one-way message on stderr, for a program that has no logger and no listener. */
-import { DefaultLogger, needsAction } from '../options/default-logger.js'
-import type { Logger } from '../options/types.js'
+import { DefaultLogger, needsAction } from '../base/options/default-logger.js'
+import type { Logger } from '../base/options/types.js'
 import { MARKED_TOPICS } from '../wire/previous-release.js'
 import { isAnswered } from './answered-failures.js'
 import { PUBLISHED_TOPIC, RESERVED_TOPICS } from './dispatch/topics.js'

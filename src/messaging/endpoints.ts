@@ -6,7 +6,7 @@
  * The control link's handshake tells whether a peer has system lanes. Until then, system traffic is queued as
  * if it had. If it has none, that traffic moves to the user lanes before any of it is sent.
  */
-import type { Uid } from '../core/model/address.js'
+import type { Uid } from '../base/address.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'
 import { withLanes } from '../transport/data/lane-status.js'
 import type { DataLane, PeerHello, PeerStatus, Transport, TransportEvent } from '../transport/transport.js'

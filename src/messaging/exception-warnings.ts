@@ -1,5 +1,5 @@
 /** Shows the exceptions of application code as process warnings, if nothing else would report them. */
-import { warnProcess } from '../options/log-boundary.js'
+import { warnProcess } from '../base/options/log-boundary.js'
 import { isAnswered } from './answered-failures.js'
 import { textOf } from './failures.js'
 

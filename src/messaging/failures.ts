@@ -1,9 +1,9 @@
 /** The errors of sending and requesting, and the encoding of failure frames. */
 
-import { formatAddress } from '../core/model/address.js'
-import { isSkeinError, SkeinError } from '../errors.js'
-import { stackless } from '../platform/stackless.js'
-import { utf8BytesMax } from '../platform/utf8.js'
+import { formatAddress } from '../base/address.js'
+import { isSkeinError, SkeinError } from '../base/errors.js'
+import { stackless } from '../base/platform/stackless.js'
+import { utf8BytesMax } from '../base/platform/utf8.js'
 import type { AssociationEnd, DialFault } from '../transport/data/association.js'
 import { FAILURE_BYTES, FailureCode } from '../wire/data-frame.js'
 import type { MessageHeaders } from './headers.js'

@@ -4,8 +4,8 @@
  * For speed, the encoder and the decoder each cache the last headers that they saw in this process.
  */
 
-import { InvalidOptionError } from '../options/invalid-option.js'
-import { readUtf8, utf8BytesMax } from '../platform/utf8.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
+import { readUtf8, utf8BytesMax } from '../base/platform/utf8.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
 /** String metadata sent with a message. Names are case-sensitive. */

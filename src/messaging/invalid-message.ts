@@ -1,6 +1,6 @@
 /** Validation errors of typed messages, and their encoding in failure frames. */
-import { brandClass, type MessageIssue, SkeinError } from '../errors.js'
-import { processWide } from '../platform/process-wide.js'
+import { brandClass, type MessageIssue, SkeinError } from '../base/errors.js'
+import { processWide } from '../base/platform/process-wide.js'
 import { MESSAGING_LIMITS } from './limits.js'
 
 export type { MessageIssue }

@@ -2,7 +2,7 @@
  * The `MessageContext` implementations. One is allocated per message, so its abort signal is created lazily.
  */
 import type { X509Certificate } from 'node:crypto'
-import { sharedController } from '../options/signals.js'
+import { sharedController } from '../base/options/signals.js'
 import type { DataLane } from '../transport/transport.js'
 import { decodeTimeout, shortestTimeoutOf, UNTIMED } from '../wire/data-frame.js'
 import { certificateOf } from './caller-certificate.js'

@@ -1,7 +1,7 @@
 /** The interface of a transport without cluster membership. */
 
-import type { Address, Uid } from '../core/model/address.js'
-import type { AddressOption } from '../options/types.js'
+import type { Address, Uid } from '../base/address.js'
+import type { AddressOption } from '../base/options/types.js'
 import type { CertificateOptions, PeerStatus, TransportEvent, TransportKind } from '../transport/transport.js'
 import type { Interceptor } from './dispatch/interceptors.js'
 import type { MessagingEvent } from './endpoint.js'

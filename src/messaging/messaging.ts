@@ -7,7 +7,7 @@
  * delivered is reported as a dead letter.
  */
 
-import type { Hint } from '../options/hint.js'
+import type { Hint } from '../base/options/hint.js'
 import type { Payload } from './bytes.js'
 import type { Fixed, Handleable, MessageHandler, Sendable, StreamType } from './codecs/message-type.js'
 import type {

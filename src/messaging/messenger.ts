@@ -3,9 +3,9 @@
  * `PeerLink`.
  */
 
-import { refuseOptions, withoutOptions } from '../options/argument.js'
-import { refuseGenerator } from '../options/generator.js'
-import { Reader } from '../options/reader.js'
+import { refuseOptions, withoutOptions } from '../base/options/argument.js'
+import { refuseGenerator } from '../base/options/generator.js'
+import { Reader } from '../base/options/reader.js'
 import type { Payload } from './bytes.js'
 import { checkRequest, checkSend, checkStream, hasOnlyTimeout } from './call-options.js'
 import {

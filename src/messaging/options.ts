@@ -1,5 +1,5 @@
 /** The `messaging` options. `check-options.ts` validates them. */
-import type { Resolved } from '../options/types.js'
+import type { Resolved } from '../base/options/types.js'
 import type { Handler } from './types.js'
 
 /** Messaging options of a cluster or standalone transport. Sizes are in bytes, times in milliseconds. */

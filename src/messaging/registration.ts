@@ -1,7 +1,7 @@
 /** Registrations of handlers and listeners, which end by a call, by `using` or by an abort signal. */
-import { abortSignal } from '../options/checks.js'
-import { Reader } from '../options/reader.js'
-import { forgetAbort, whenAborted } from '../options/signals.js'
+import { abortSignal } from '../base/options/checks.js'
+import { Reader } from '../base/options/reader.js'
+import { forgetAbort, whenAborted } from '../base/options/signals.js'
 
 /** Call it to unregister, or declare it with `using`. Further calls do nothing. */
 export type Registration = (() => void) & Disposable

@@ -4,9 +4,9 @@
  *
  * A handler that lets another handler's error through passes on that error's identity.
  */
-import { brandClass, isSkeinError } from '../errors.js'
-import { processWide } from '../platform/process-wide.js'
-import { stackless } from '../platform/stackless.js'
+import { brandClass, isSkeinError } from '../base/errors.js'
+import { processWide } from '../base/platform/process-wide.js'
+import { stackless } from '../base/platform/stackless.js'
 import { encodeHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import { annotatedDetails, decodeDetails, type EncodedDetails } from './values/error-details.js'

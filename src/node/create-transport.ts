@@ -2,7 +2,7 @@
 
 import { type InspectOptions, inspect } from 'node:util'
 import { NodeCertificates, warnOfCertificate } from '../cluster/diagnostics/node-certificates.js'
-import { type Address, formatAddress, parseAddress, type Uid } from '../core/model/address.js'
+import { type Address, formatAddress, parseAddress, type Uid } from '../base/address.js'
 import { readMessaging } from '../messaging/check-options.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { type AnyListener, Listeners } from '../messaging/events/listeners.js'
@@ -22,10 +22,10 @@ import type { Router } from '../messaging/routing/router.js'
 import { ProcessHold } from '../messaging/shutdown/process-hold.js'
 import { TransportShutdown, type TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
 import type { ManagementOptions } from '../operate/management/options.js'
-import { listenerMethod, optionsObject, refuseOptions } from '../options/argument.js'
-import { callable, flag, integer, logger, text } from '../options/checks.js'
-import { DefaultLogger, needsAction } from '../options/default-logger.js'
-import { InvalidOptionError } from '../options/invalid-option.js'
+import { listenerMethod, optionsObject, refuseOptions } from '../base/options/argument.js'
+import { callable, flag, integer, logger, text } from '../base/options/checks.js'
+import { DefaultLogger, needsAction } from '../base/options/default-logger.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
 import {
   admissionOf,
   readAddresses,
@@ -33,11 +33,11 @@ import {
   readDial,
   readHeartbeat,
   readTransport,
-} from '../options/network.js'
-import { refuseOpenListener } from '../options/open-listener.js'
-import { namesOf, Reader } from '../options/reader.js'
-import type { AddressOption, Logger, SecretOption, TransportFactory } from '../options/types.js'
-import { backgroundClock, type ShellClock, systemClock } from '../time/clock.js'
+} from '../transport/network-options.js'
+import { refuseOpenListener } from '../transport/open-listener.js'
+import { namesOf, Reader } from '../base/options/reader.js'
+import type { AddressOption, Logger, SecretOption, TransportFactory } from '../base/options/types.js'
+import { backgroundClock, type ShellClock, systemClock } from '../base/time/clock.js'
 import { callerAddress } from '../transport/caller-address.js'
 import { chooseTransport, type TransportChoice } from '../transport/choice.js'
 import type { LaneDialler } from '../transport/data/data-plane.js'

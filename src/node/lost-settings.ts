@@ -1,6 +1,6 @@
 /** Warns of settings that were lost before they reached `joinCluster`. */
-import { warnOfSetting } from '../options/setting-warning.js'
-import { processWide } from '../platform/process-wide.js'
+import { warnOfSetting } from '../base/options/setting-warning.js'
+import { processWide } from '../base/platform/process-wide.js'
 import type { JoinOptions } from './join-options.js'
 
 /** The options that have fields. A spread replaces each as a whole. */

@@ -1,5 +1,5 @@
 /** The error for an invalid field of the `tls` option. It never quotes the value, which may be a key. */
-import { SkeinError } from '../errors.js'
+import { SkeinError } from '../base/errors.js'
 
 /** An `ERR_SKEIN_INVALID_OPTION` that exposes its parts, so that the CLI can name a flag instead. */
 export class BadTlsOption extends SkeinError {

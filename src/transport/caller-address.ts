@@ -1,6 +1,6 @@
 /** Builds the placeholder address of a transport that does not listen. */
 import { X509Certificate } from 'node:crypto'
-import { type Address, placeholderAddress, type Uid } from '../core/model/address.js'
+import { type Address, placeholderAddress, type Uid } from '../base/address.js'
 import { certifiedHosts } from './certificate-hosts.js'
 import type { TlsOptions } from './transport.js'
 

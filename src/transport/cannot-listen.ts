@@ -1,6 +1,6 @@
 /** The error of a transport that cannot listen. */
-import { type Address, formatAddress } from '../core/model/address.js'
-import { SkeinError } from '../errors.js'
+import { type Address, formatAddress } from '../base/address.js'
+import { SkeinError } from '../base/errors.js'
 
 /** `why` is the operating system's message, including its error code. */
 export function cannotListen(listen: Address, why: string, cause?: unknown): SkeinError {

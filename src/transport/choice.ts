@@ -1,5 +1,5 @@
 /** Selects the transport for the `transport` option. `auto` falls back from `native` to `net`. */
-import { errorText, SkeinError } from '../errors.js'
+import { errorText, SkeinError } from '../base/errors.js'
 import { loadAddon } from './native/load.js'
 import { createNativeTransport } from './native/native-transport.js'
 import type { Transport, TransportOptions } from './transport.js'

@@ -3,7 +3,7 @@
  * Uids sort by their start time, which tells peers which of two incarnations is the newer.
  */
 import { randomInt } from 'node:crypto'
-import { makeUid, startOf, type Uid } from '../core/model/address.js'
+import { makeUid, startOf, type Uid } from '../base/address.js'
 
 const RANDOM_BITS = 22
 /** A random offset, so that nodes given the same `above` rarely draw the same timestamp. */

@@ -2,7 +2,7 @@
  * The byte stream under a data lane, after the control plane has completed its handshake. It runs on the
  * event loop. Framing and retransmission are in `data/`.
  */
-import type { Address } from '../core/model/address.js'
+import type { Address } from '../base/address.js'
 import type { WhyNotUnix } from './transport.js'
 
 /** How the peer's side of a lane socket ended. `ended`: FIN, after all of its data. */

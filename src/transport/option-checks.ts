@@ -1,5 +1,5 @@
 /** Option validation shared by all transports. */
-import { SkeinError } from '../errors.js'
+import { SkeinError } from '../base/errors.js'
 import { TRANSPORT_LIMITS } from './limits.js'
 import type { TransportKind, TransportOptions } from './transport.js'
 

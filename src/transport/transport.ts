@@ -9,8 +9,8 @@
  * because of a peer.
  */
 
-import type { Address, Uid } from '../core/model/address.js'
-import type { Shadow } from '../detectors/detection-tally.js'
+import type { Address, Uid } from '../base/address.js'
+import type { Shadow } from './detectors/detection-tally.js'
 import type { DataLane, LaneName, WhyNotUnix } from '../wire/handshake/lanes.js'
 import type { LaneSocket } from './lane-socket.js'
 import type { PeerCertificate } from './peer-certificate.js'

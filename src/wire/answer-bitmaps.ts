@@ -4,7 +4,7 @@
  * bitmaps have equal lengths, so they are concatenated without separators.
  */
 import type { Builder } from 'flatbuffers'
-import type { AnswerBitmaps } from '../core/model/messages.js'
+import type { AnswerBitmaps } from '../membership/model/messages.js'
 import { readDigest } from './decode-cluster-state.js'
 import { malformed, sequence } from './decode-tables.js'
 import { createHalves } from './encode-cluster-state.js'

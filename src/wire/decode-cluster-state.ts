@@ -4,9 +4,9 @@
  * In the schema, committed members are `settled`, and a merge decision is `yieldsTo` and `yieldsBy`. `Halves`
  * is a 64-bit uid or digest as two u32s, and a presence is one member's per-node state.
  */
-import type { Address } from '../core/model/address.js'
-import { CORE_LIMITS } from '../core/model/limits.js'
-import type { Delta, Digest, Lineage } from '../core/model/model.js'
+import type { Address } from '../base/address.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
+import type { Delta, Digest, Lineage } from '../membership/model/model.js'
 import { type DecodeTables, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { Halves } from './generated/halves.js'
 import type { Message } from './generated/message.js'

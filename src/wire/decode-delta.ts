@@ -6,9 +6,9 @@
  * the version vector. Entries are interned by `entry-cache.ts`.
  */
 
-import { deltaOf } from '../core/model/entry-factories.js'
-import { CORE_LIMITS } from '../core/model/limits.js'
-import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../core/model/model.js'
+import { deltaOf } from '../membership/model/entry-factories.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
+import type { Delta, MemberEntry, PresenceEntry, Row, RowsEntry } from '../membership/model/model.js'
 import { readClusterState, readFlagged, Views } from './decode-cluster-state.js'
 import { nameOf } from './decode-names.js'
 import { type DecodeTables, listMarks, malformed, SeenOnce, sequence } from './decode-tables.js'

@@ -7,10 +7,10 @@
  */
 
 import { ByteBuffer } from 'flatbuffers'
-import { CENTER_MESSAGE_KINDS } from '../core/model/data-centers.js'
-import { CORE_LIMITS } from '../core/model/limits.js'
-import type { Message } from '../core/model/messages.js'
-import type { ClusterCard, IdentityProof, JoinRequest } from '../core/model/model.js'
+import { CENTER_MESSAGE_KINDS } from '../membership/model/data-centers.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
+import type { Message } from '../membership/model/messages.js'
+import type { ClusterCard, IdentityProof, JoinRequest } from '../membership/model/model.js'
 import { readBitmaps } from './answer-bitmaps.js'
 import { readAddresses, readDigest, readLineage, readUid, readUidOrNone } from './decode-cluster-state.js'
 import { readDelta, readVector } from './decode-delta.js'

@@ -3,9 +3,9 @@
  * every reference is checked here.
  */
 
-import { NO_UID, type Uid } from '../core/model/address.js'
-import { mix } from '../core/model/hash.js'
-import { CORE_LIMITS } from '../core/model/limits.js'
+import { NO_UID, type Uid } from '../base/address.js'
+import { mix } from '../base/hash.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
 import { Halves } from './generated/halves.js'
 import type { Message } from './generated/message.js'
 import { WIRE_LIMITS } from './limits.js'

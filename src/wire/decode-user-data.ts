@@ -1,6 +1,6 @@
 /** Decodes the application data in a gossip delta: member metadata and broadcasts. */
-import { CORE_LIMITS } from '../core/model/limits.js'
-import type { Broadcast, BroadcastsEntry, MetadataEntry } from '../core/model/model.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
+import type { Broadcast, BroadcastsEntry, MetadataEntry } from '../membership/model/model.js'
 import { type DecodeTables, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { BroadcastRecord } from './generated/broadcast-record.js'
 import { BroadcasterRecord } from './generated/broadcaster-record.js'

@@ -4,9 +4,9 @@
  * write a vector while a table is open, so the writers work in two steps.
  */
 import type { Builder, Offset } from 'flatbuffers'
-import type { Address } from '../core/model/address.js'
-import { CORE_LIMITS } from '../core/model/limits.js'
-import type { Delta, Digest, Lineage } from '../core/model/model.js'
+import type { Address } from '../base/address.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
+import type { Delta, Digest, Lineage } from '../membership/model/model.js'
 import { type EncodeTables, halvesOf, refuse } from './encode-tables.js'
 import { counter, entries, uid } from './encode-values.js'
 import { Halves } from './generated/halves.js'

@@ -8,11 +8,11 @@
  */
 
 import { Builder, type Offset } from 'flatbuffers'
-import { NO_UID, type Uid } from '../core/model/address.js'
-import { CENTER_MESSAGE_KINDS, type DataCenterMessage } from '../core/model/data-centers.js'
-import type { Handled } from '../core/model/handled.js'
-import { CORE_LIMITS } from '../core/model/limits.js'
-import type { Message } from '../core/model/messages.js'
+import { NO_UID, type Uid } from '../base/address.js'
+import { CENTER_MESSAGE_KINDS, type DataCenterMessage } from '../membership/model/data-centers.js'
+import type { Handled } from '../membership/model/handled.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
+import type { Message } from '../membership/model/messages.js'
 import type {
   Delta,
   IdentityEvidence,
@@ -22,7 +22,7 @@ import type {
   MemberKey,
   PresenceEntry,
   RowsEntry,
-} from '../core/model/model.js'
+} from '../membership/model/model.js'
 import { writeBitmaps } from './answer-bitmaps.js'
 import { addLineage, createHalves, writeAddresses, writeClusterState } from './encode-cluster-state.js'
 import { EncodeTables, halvesOf, refuse, type TableOffsets } from './encode-tables.js'

@@ -3,8 +3,8 @@
  * fill while the records are encoded, and are written last.
  */
 import type { Builder, Offset } from 'flatbuffers'
-import { NO_UID, type Uid } from '../core/model/address.js'
-import { CORE_LIMITS } from '../core/model/limits.js'
+import { NO_UID, type Uid } from '../base/address.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
 import { Halves } from './generated/halves.js'
 import { Message } from './generated/message.js'
 import { WIRE_LIMITS } from './limits.js'

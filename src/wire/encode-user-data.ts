@@ -4,8 +4,8 @@
  * so records are written in reverse.
  */
 import type { Builder, Offset } from 'flatbuffers'
-import { CORE_LIMITS } from '../core/model/limits.js'
-import type { BroadcastsEntry, Delta, MetadataEntry } from '../core/model/model.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
+import type { BroadcastsEntry, Delta, MetadataEntry } from '../membership/model/model.js'
 import { type EncodeTables, refuse } from './encode-tables.js'
 import { counter, entries, uid } from './encode-values.js'
 import { BroadcastRecord } from './generated/broadcast-record.js'

@@ -2,7 +2,7 @@
  * Range checks for the values in membership messages. They throw `RangeError`, so that an invalid message
  * fails at its sender instead of being truncated, or rejected by the peer.
  */
-import { NO_UID, type Uid } from '../core/model/address.js'
+import { NO_UID, type Uid } from '../base/address.js'
 import { type EncodeTables, refuse } from './encode-tables.js'
 import { WIRE_LIMITS } from './limits.js'
 

@@ -3,10 +3,10 @@
  * Sharing one object saves memory and CPU cache, and allows comparison by identity.
  */
 
-import { NO_UID, type Uid } from '../core/model/address.js'
-import type { Handled } from '../core/model/handled.js'
-import type { MemberEntry, PresenceEntry, RowsEntry } from '../core/model/model.js'
-import { sameSite } from '../core/model/site.js'
+import { NO_UID, type Uid } from '../base/address.js'
+import type { Handled } from '../membership/model/handled.js'
+import type { MemberEntry, PresenceEntry, RowsEntry } from '../membership/model/model.js'
+import { sameSite } from '../membership/model/site.js'
 import { isSameList } from './same-message.js'
 import { clearUidTexts } from './uid-text.js'
 import { clearUidCache } from './uids.js'

@@ -6,7 +6,7 @@
  * Encoders and frequent decoders use literal offsets for speed. A test checks them against the schema.
  */
 import { ByteBuffer } from 'flatbuffers'
-import type { Uid } from '../core/model/address.js'
+import type { Uid } from '../base/address.js'
 import { crc32c } from './crc32c.js'
 import { FrameFlag } from './generated/frame-flag.js'
 import { FrameHeader } from './generated/frame-header.js'

@@ -3,7 +3,7 @@
  * proofs. The layout is frozen. Later versions may only append data, which this version ignores.
  */
 import { ByteBuffer } from 'flatbuffers'
-import { type Address, isUid, type Uid } from '../core/model/address.js'
+import { type Address, isUid, type Uid } from '../base/address.js'
 import { bitsToUid, encodeFrame, type FrameKind, Lane, uidToBits, viewOf } from './frame.js'
 import { Hello as HelloStruct } from './generated/hello.js'
 import { HelloFeature } from './generated/hello-feature.js'

@@ -3,7 +3,7 @@
  * encoder, and the compiler checks it against the type. Keys are part of the protocol and never change: to
  * rename a field, keep its key with `keyed`.
  */
-import { isUid, type Uid } from '../core/model/address.js'
+import { isUid, type Uid } from '../base/address.js'
 
 const INVALID = Symbol('invalid')
 

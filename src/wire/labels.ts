@@ -5,8 +5,8 @@
  * The known labels hold the member's site (host, zone, data centre), and whether it has a disk. A node hides the
  * others, which come from a later release, and forwards them unchanged.
  */
-import type { MemberEntry } from '../core/model/model.js'
-import { SITE_KEYS, type Site } from '../core/model/site.js'
+import type { MemberEntry } from '../membership/model/model.js'
+import { SITE_KEYS, type Site } from '../membership/model/site.js'
 
 const PREFIXES: Readonly<Record<keyof Site, string>> = { host: '\x1f', zone: '\x1e', dataCenter: '\x1d' }
 

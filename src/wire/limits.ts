@@ -1,5 +1,5 @@
 /** Limits that follow from the membership encoding. The protocol's own limits are in CORE_LIMITS. */
-import { CORE_LIMITS } from '../core/model/limits.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
 
 export const WIRE_LIMITS = {
   /** Sequences, roll calls, epochs and upNumbers are u32: 4.3e9 changes in the life of one incarnation. */

@@ -2,7 +2,7 @@
  * Caches recently decoded messages by their bytes. Identical gossip arrives on several links, and nodes in
  * one process get the same welcome. Comparing bytes is much cheaper than decoding them.
  */
-import type { Message } from '../core/model/messages.js'
+import type { Message } from '../membership/model/messages.js'
 
 /** The size of the direct-mapped cache for small messages, a power of two. */
 const SLOTS = 512

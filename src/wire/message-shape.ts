@@ -1,5 +1,5 @@
 /** Describes `schema/messages.fbs` for the verifier. A test compares the two field by field. */
-import { CORE_LIMITS } from '../core/model/limits.js'
+import { CORE_LIMITS } from '../membership/model/limits.js'
 import { BroadcastRecord } from './generated/broadcast-record.js'
 import { BroadcasterRecord } from './generated/broadcaster-record.js'
 import { Halves } from './generated/halves.js'

@@ -2,9 +2,9 @@
  * Everything that exists only so that this release can run beside 0.8.0. The release after this one deletes the
  * file, and sets `PROTOCOL_VERSION_MIN` to 2. See "What 0.8.0 must still receive" in docs/internals/protocol.md.
  */
-import type { Uid, UniqueAddress } from '../core/model/address.js'
-import type { Input } from '../core/model/machine-io.js'
-import type { Message } from '../core/model/messages.js'
+import type { Uid, UniqueAddress } from '../base/address.js'
+import type { Input } from '../membership/model/machine-io.js'
+import type { Message } from '../membership/model/messages.js'
 import { DataFlag } from './generated/data-flag.js'
 
 /** A member of 0.8.0 asks the others on this topic which features they have. */

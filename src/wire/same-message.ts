@@ -1,8 +1,8 @@
 /** A cheap equality test for the encoder's cache, since a node sends the same message on several links. */
 
-import type { Handled } from '../core/model/handled.js'
-import type { Message } from '../core/model/messages.js'
-import type { ClusterCard, Delta } from '../core/model/model.js'
+import type { Handled } from '../membership/model/handled.js'
+import type { Message } from '../membership/model/messages.js'
+import type { ClusterCard, Delta } from '../membership/model/model.js'
 
 type Vector = Delta['vector']
 

@@ -2,7 +2,7 @@
  * Converts binary uids to interned strings. The same uids recur in every message, so caching them saves
  * formatting, hashing and memory. The cache has a fixed size, so a peer cannot grow it.
  */
-import { interned, type Uid } from '../core/model/address.js'
+import { interned, type Uid } from '../base/address.js'
 
 /** The size of the two-way set-associative cache: a power of two, above the maximum cluster size. */
 const SLOTS = 16_384

@@ -3,7 +3,7 @@
  * index. Parsed uids are cached across messages. A slot is stamped with the message that last used it, so a
  * new message need not reset the references.
  */
-import type { Uid } from '../core/model/address.js'
+import type { Uid } from '../base/address.js'
 import { WIRE_LIMITS } from './limits.js'
 
 /** Twice the uids of one message, because the cache is cleared only between messages. */

@@ -1,5 +1,5 @@
 /** Checks each call against docs/reference/delivery.md and docs/reference/unit-lifecycle.md. */
-import { isSkeinError } from '../../src/index.js'
+import { isSkeinError } from '../../src/node/index.js'
 import { isExempt } from './check-delays.js'
 import { type Call, type Condition, describeCall, type History, isOneWay } from './history.js'
 import { isLedger } from './ledgers.js'

@@ -1,5 +1,5 @@
 /** Checks what the store has when a save is acknowledged, by P1, P2 and P6 in docs/internals/rules.md. */
-import type { Cluster, Member, SaveReceipt } from '../../src/index.js'
+import type { Cluster, Member, SaveReceipt } from '../../src/node/index.js'
 import { HOLDERS_PREFIX } from '../../src/services/authority/quorum-index.js'
 import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'
 import { newestFirst } from '../../src/services/snapshots/model/order.js'

@@ -1,5 +1,5 @@
 /** Injects faults at random times. They may overlap each other and a deployment. Each one ends by itself. */
-import { Deferred } from '../../src/time/deferred.js'
+import { Deferred } from '../../src/base/time/deferred.js'
 import { CLIENT_ADDRESS, type Fleet, type Machine } from './fleet.js'
 import { FAULTS } from './plan.js'
 import type { Workload } from './workload.js'

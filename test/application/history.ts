@@ -1,5 +1,5 @@
 /** Everything that callers, handlers and listeners observe in one run. The checks read it afterwards. */
-import type { DeadLetter } from '../../src/index.js'
+import type { DeadLetter } from '../../src/node/index.js'
 import type { Process } from './process.js'
 
 export interface Call {

@@ -8,7 +8,7 @@ import {
   type Unit,
   type UnitContext,
   type UnitRequestOptions,
-} from '../../src/index.js'
+} from '../../src/node/index.js'
 import { checkFirstWrite, checkReceipt } from './check-copies.js'
 import { checkAlarmDelay } from './check-delays.js'
 import { type Call, INITIAL } from './history.js'

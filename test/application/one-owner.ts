@@ -1,6 +1,6 @@
 /** Checks that no unit or lock has two owners. No fault excuses that. */
 import { once } from 'node:events'
-import type { UnitContext } from '../../src/index.js'
+import type { UnitContext } from '../../src/node/index.js'
 import type { Process } from './process.js'
 import type { World } from './world.js'
 

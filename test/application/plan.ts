@@ -3,7 +3,7 @@
  * because a run with everything lets frequent faults mask the bugs that need a calm period. Every third seed is
  * *graceful*: it has operations, but no fault, not even in the application.
  */
-import { createRandom, pick, type Random } from '../../src/time/random.js'
+import { createRandom, pick, type Random } from '../../src/base/time/random.js'
 
 const FEATURES = [
   'requests',

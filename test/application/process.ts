@@ -1,5 +1,5 @@
 /** One process of the application: a member or the client. */
-import type { Cluster, ClusterClient, Router, Session, ShardedProxy } from '../../src/index.js'
+import type { Cluster, ClusterClient, Router, Session, ShardedProxy } from '../../src/node/index.js'
 import type { Disk } from './disk.js'
 
 export interface Release {

@@ -1,5 +1,5 @@
 /** The stateless half of the application: the handlers behind routers, topics and sessions. */
-import { message } from '../../src/index.js'
+import { message } from '../../src/node/index.js'
 import type { Process } from './process.js'
 import { rejection, type World } from './world.js'
 

@@ -1,5 +1,5 @@
 /** Each machine has a session to a neighbour. */
-import type { Session } from '../../src/index.js'
+import type { Session } from '../../src/node/index.js'
 import type { Machine } from './fleet.js'
 import type { Process } from './process.js'
 import { job } from './services.js'

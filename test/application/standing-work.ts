@@ -2,7 +2,7 @@
  * Work that lasts through a step of an operation: a held lock with a waiter, and an open
  * stream. Short calls hide the bugs that only such idle work meets, because each call repairs the state.
  */
-import { Deferred } from '../../src/time/deferred.js'
+import { Deferred } from '../../src/base/time/deferred.js'
 import type { Fleet } from './fleet.js'
 import type { Process } from './process.js'
 import { feed } from './services.js'

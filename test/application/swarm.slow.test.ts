@@ -1,6 +1,6 @@
 /** A whole application under random features and faults. README.md lists the rules that it checks. */
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { SIZE_THRESHOLDS } from '../../src/core/model/size-thresholds.js'
+import { SIZE_THRESHOLDS } from '../../src/membership/model/size-thresholds.js'
 import { SNAPSHOT_LIMITS } from '../../src/services/snapshots/limits.js'
 import { StandIns } from '../../src/services/snapshots/replication/stand-ins.js'
 import { lower } from '../services/units/scripted-node.js'

@@ -5,7 +5,7 @@ import { beforeEach, describe, expect, it } from 'vitest'
 import { folderForTest } from '../support/folders.js'
 import { environment, SkeinProcess } from './process.js'
 
-const VECTORS = fileURLToPath(new URL('../core/downing/vectors.json', import.meta.url))
+const VECTORS = fileURLToPath(new URL('../membership/downing/vectors.json', import.meta.url))
 
 let folder: string
 

@@ -3,14 +3,14 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, onTestFinished, test } from 'vitest'
-import type * as Skein from '../../src/index.js'
+import type * as Skein from '../../src/node/index.js'
 import { ROOT } from '../repo/source/tree.js'
 import { folderForTest } from '../support/folders.js'
 import { environment, SkeinProcess } from './process.js'
 
 /** The example imports the built package, so the node must be from that copy too. */
 const load = (path: string) => import(pathToFileURL(join(ROOT, path)).href)
-const { dispatch, joinCluster, message, on, serveControl }: typeof Skein = await load('dist/index.js')
+const { dispatch, joinCluster, message, on, serveControl }: typeof Skein = await load('dist/node/index.js')
 const { hostLots } = await load('examples/auction/lots.mjs')
 const { getLot, openLot, placeBid } = await load('examples/auction/messages.mjs')
 

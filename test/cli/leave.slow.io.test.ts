@@ -6,7 +6,7 @@ import { folderForFile } from '../support/folders.js'
 import { reservePorts } from '../support/ports.js'
 import { SkeinProcess } from './process.js'
 
-const SKEIN = new URL('../../dist/index.js', import.meta.url)
+const SKEIN = new URL('../../dist/node/index.js', import.meta.url)
 const token = 'a-token-of-this-test'
 const tokenFile = join(folderForFile(), 'token')
 writeFileSync(tokenFile, token, { mode: 0o600 })

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { measure } from '../../src/cli/accuracy/measure.js'
+import { measure } from '../../src/lab/commands/accuracy/measure.js'
 
 it('restores the default action of SIGTERM after SIGINT', async () => {
   const before = process.listenerCount('SIGTERM')

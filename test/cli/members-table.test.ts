@@ -2,8 +2,8 @@ import { describe, expect, it } from 'vitest'
 import { changeLines } from '../../src/cli/operate/members-changes.js'
 import { membersLines, type TableSpace } from '../../src/cli/operate/members-table.js'
 import { membersView } from '../../src/cli/operate/members-view.js'
-import { makeUid } from '../../src/core/model/address.js'
-import type { ClusterState, Member } from '../../src/core/model/model.js'
+import { makeUid } from '../../src/base/address.js'
+import type { ClusterState, Member } from '../../src/membership/model/model.js'
 import { aMember, aState } from '../support/members.js'
 
 const STARTED_MS = 1_700_000_000_000

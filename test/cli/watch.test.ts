@@ -12,8 +12,8 @@ import {
   type ViewSettings,
 } from '../../src/cli/watch/view-settings.js'
 import type { ClusterExplanation } from '../../src/cluster/diagnostics/explanation.js'
-import { makeUid } from '../../src/core/model/address.js'
-import type { Member } from '../../src/core/model/model.js'
+import { makeUid } from '../../src/base/address.js'
+import type { Member } from '../../src/membership/model/model.js'
 import { aMember, aState } from '../support/members.js'
 
 const NOW_MS = 1_700_000_090_000

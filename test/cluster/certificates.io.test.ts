@@ -1,8 +1,8 @@
 /** Certificate checks of an embedded node: refusal in `setTls`, events, health and metrics. */
 import { X509Certificate } from 'node:crypto'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { connectCluster, type EventOf, type JoinOptions, joinCluster } from '../../src/index.js'
-import { silent } from '../../src/options/network.js'
+import { connectCluster, type EventOf, type JoinOptions, joinCluster } from '../../src/node/index.js'
+import { silent } from '../../src/transport/network-options.js'
 import { waitFor } from '../support/wait.js'
 import { Authority } from '../transport/tls-certificates.js'
 

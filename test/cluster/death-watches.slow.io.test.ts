@@ -1,6 +1,6 @@
 import { afterEach, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import { manual } from '../../src/core/downing/strategies/manual.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { DetectionWorld } from './detection/world.js'
 import { Nodes } from './support.js'
 

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest'
 import { DeathWatches } from '../../src/cluster/death-watches.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
-import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
-import type { Input } from '../../src/core/model/machine-io.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
+import type { Input } from '../../src/membership/model/machine-io.js'
 
 it('a node is watched with the shortest failAfterMs of its active watches', async () => {
   const inputs: Input[] = []

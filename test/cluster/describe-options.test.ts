@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { describeOptions } from '../../src/cluster/options/describe.js'
-import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 
 describe('describeOptions', () => {
   it('names every value with its origin', () => {

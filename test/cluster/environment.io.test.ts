@@ -10,7 +10,7 @@ import {
   type MessageTransport,
   manual,
   optionsFromEnv,
-} from '../../src/index.js'
+} from '../../src/node/index.js'
 import { joinOptions } from '../../src/node/settings/settings.js'
 import { folderForTest } from '../support/folders.js'
 import { Authority } from '../transport/tls-certificates.js'

@@ -1,6 +1,6 @@
 /** The log summarises errors that reached their caller, and hides no other error. */
 import { expect, onTestFinished, test } from 'vitest'
-import { dispatch, message, on } from '../../src/index.js'
+import { dispatch, message, on } from '../../src/node/index.js'
 import { testCluster } from '../support/test-cluster.js'
 
 const bid = message<string, void>('bid')

@@ -5,7 +5,7 @@ import type { ShellEvent } from '../../src/cluster/events/events.js'
 import { authorityWaitText } from '../../src/cluster/text/authority.js'
 import { blockersText, eventText, nodeText } from '../../src/cluster/text/events.js'
 import { ExplainText } from '../../src/cluster/text/explain.js'
-import type { ClusterFacts, MemberFacts } from '../../src/core/view/explain.js'
+import type { ClusterFacts, MemberFacts } from '../../src/membership/view/explain.js'
 import { aMember } from '../support/members.js'
 
 const [a, b] = [aMember(1), aMember(2)]

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { explanationOf } from '../../src/cluster/diagnostics/explanation.js'
 import { durationText } from '../../src/cluster/text/duration.js'
-import type { ClusterFacts, MemberFacts } from '../../src/core/view/explain.js'
+import type { ClusterFacts, MemberFacts } from '../../src/membership/view/explain.js'
 import { aMember } from '../support/members.js'
 
 function member(n: number, change: Partial<MemberFacts> = {}): MemberFacts {

@@ -2,7 +2,7 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { Readable } from 'node:stream'
 import { afterEach, describe, expect, it, onTestFinished } from 'vitest'
-import { type Cluster, text } from '../../src/index.js'
+import { type Cluster, text } from '../../src/node/index.js'
 import type { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import { testCluster } from '../support/test-cluster.js'
 

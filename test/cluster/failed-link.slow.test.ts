@@ -1,6 +1,6 @@
 /** A single link fails, and all members stay reachable in the cluster's view. Runs in virtual time. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { type Cluster, type Router, text } from '../../src/index.js'
+import { type Cluster, type Router, text } from '../../src/node/index.js'
 import { pattern } from '../messaging/endpoint-world.js'
 import { testCluster } from '../support/test-cluster.js'
 

@@ -1,6 +1,6 @@
 /** Tests the options that control which nodes come up, and when. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { manual } from '../../src/core/downing/strategies/manual.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { testCluster } from '../support/test-cluster.js'
 import { waitFor } from '../support/wait.js'
 import { DetectionWorld } from './detection/world.js'

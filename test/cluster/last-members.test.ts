@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { lastMembersOf, othersOf, withFormer } from '../../src/cluster/founding/last-members.js'
-import type { LastMember } from '../../src/core/model/settings.js'
+import type { LastMember } from '../../src/membership/model/settings.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 const names = (members: readonly LastMember[] | undefined) => members?.map(({ nodeId }) => nodeId)

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { describeOptions, leaseMajority } from '../../src/index.js'
+import { describeOptions, leaseMajority } from '../../src/node/index.js'
 
 it('names a missing lease', () => {
   const downing = leaseMajority({} as never)

@@ -2,7 +2,7 @@
 
 import { describe, expect, it, vi } from 'vitest'
 import { EventHub } from '../../src/cluster/events/hub.js'
-import { silent } from '../../src/options/network.js'
+import { silent } from '../../src/transport/network-options.js'
 import { aMember, aState } from '../support/members.js'
 import { nextUncaught } from './support.js'
 

@@ -1,7 +1,7 @@
 /** `sendToAll` when sending to one member fails. */
 import { describe, expect, it } from 'vitest'
 import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
-import type { ClusterState } from '../../src/core/model/model.js'
+import type { ClusterState } from '../../src/membership/model/model.js'
 import {
   addEndpoint,
   bytesOf,

@@ -8,7 +8,7 @@ import {
   type JoinOptions,
   joinCluster,
   keepMajority,
-} from '../../src/index.js'
+} from '../../src/node/index.js'
 import { reservePorts } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'
 import { QUICK } from './support.js'

@@ -1,7 +1,7 @@
 /** Application data that spreads by gossip: metadata and broadcasts. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import { CORE_LIMITS } from '../../src/core/model/limits.js'
+import { CORE_LIMITS } from '../../src/membership/model/limits.js'
 import { waitFor } from '../support/wait.js'
 import { eventTypes, Nodes } from './support.js'
 

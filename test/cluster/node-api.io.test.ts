@@ -13,8 +13,8 @@ import {
   manual,
   message,
   text,
-} from '../../src/index.js'
-import { memoryNetwork } from '../../src/subpaths/testing.js'
+} from '../../src/node/index.js'
+import { memoryNetwork } from '../../src/node/subpaths/testing.js'
 import { codeOf } from '../support/errors.js'
 import { testCluster } from '../support/test-cluster.js'
 

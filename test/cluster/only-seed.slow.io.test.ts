@@ -1,6 +1,6 @@
-/** Which live nodes listen before they found a cluster. What comes of that is in `../core/founding/only-seed.test.ts`. */
+/** Which live nodes listen before they found a cluster. What comes of that is in `../membership/founding/only-seed.test.ts`. */
 import { expect, it } from 'vitest'
-import { joinCluster } from '../../src/index.js'
+import { joinCluster } from '../../src/node/index.js'
 import { reservePorts } from '../support/ports.js'
 
 /** Its only seed is its own address, which it never dials. */

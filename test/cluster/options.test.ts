@@ -3,16 +3,16 @@ import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
 import { leaseMajority } from '../../src/cluster/options/lease-majority.js'
 import type { MemberOptions } from '../../src/cluster/options/member-options.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
-import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
-import { keepReferee } from '../../src/core/downing/strategies/keep-referee.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
+import { keepReferee } from '../../src/membership/downing/strategies/keep-referee.js'
 import {
   type LeaseMajorityRule,
   leaseMajorityRule,
-} from '../../src/core/downing/strategies/lease-majority.js'
-import { manual } from '../../src/core/downing/strategies/manual.js'
-import { staticQuorum } from '../../src/core/downing/strategies/static-quorum.js'
-import { unsafeAutoDown } from '../../src/core/downing/strategies/unsafe-auto-down.js'
-import { InvalidOptionError } from '../../src/options/invalid-option.js'
+} from '../../src/membership/downing/strategies/lease-majority.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
+import { staticQuorum } from '../../src/membership/downing/strategies/static-quorum.js'
+import { unsafeAutoDown } from '../../src/membership/downing/strategies/unsafe-auto-down.js'
+import { InvalidOptionError } from '../../src/base/options/invalid-option.js'
 
 const BASE: MemberOptions = { name: 'orders', listen: '127.0.0.1:7355' }
 const OWN_STRATEGY = { name: 'own', decide: () => ({ decision: 'downNothing', evidence: {} }) } as const

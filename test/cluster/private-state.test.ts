@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Member } from '../../src/core/model/model.js'
+import type { Member } from '../../src/membership/model/model.js'
 import { testCluster } from '../support/test-cluster.js'
 
 it('a program that changes its member list affects neither other nodes nor the services', async () => {

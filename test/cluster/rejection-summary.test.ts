@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import type { EventOf } from '../../src/cluster/events/events.js'
 import { RepeatSummary } from '../../src/cluster/events/repeats.js'
 import { eventText } from '../../src/cluster/text/events.js'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 
 type Rejected = EventOf<'connectionRejected'>
 

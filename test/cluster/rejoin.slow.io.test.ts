@@ -10,7 +10,7 @@ import {
   joinCluster,
   keepMajority,
   type StreamItem,
-} from '../../src/index.js'
+} from '../../src/node/index.js'
 import { folderForFile } from '../support/folders.js'
 import { reserveAddress } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'

@@ -2,11 +2,11 @@
 
 import { afterEach, describe, expect, it } from 'vitest'
 import { MemberMessaging } from '../../src/cluster/messaging/member-messaging.js'
-import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
+import type { ClusterEvent, ClusterState, Member } from '../../src/membership/model/model.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { drainOnShutdown } from '../../src/messaging/shutdown/request-drain.js'
 import { ShutdownSequence } from '../../src/messaging/shutdown/shutdown-sequence.js'
-import { silent } from '../../src/options/network.js'
+import { silent } from '../../src/transport/network-options.js'
 import { addEndpoint, bytesOf, type EndpointNode, endpointsOf, textOf } from '../messaging/endpoint-world.js'
 import { LaneWorld } from '../transport/data/lane-world.js'
 import { Nodes } from './support.js'

@@ -11,10 +11,10 @@ import {
 } from '../../src/cluster/lifecycle/driver.js'
 import { LinkRefs } from '../../src/cluster/lifecycle/link-refs.js'
 import { RejoinPolicy } from '../../src/cluster/lifecycle/rejoin-policy.js'
-import { formatAddress } from '../../src/core/model/address.js'
-import type { ClusterEvent, ClusterState, Member } from '../../src/core/model/model.js'
-import { silent } from '../../src/options/network.js'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { formatAddress } from '../../src/base/address.js'
+import type { ClusterEvent, ClusterState, Member } from '../../src/membership/model/model.js'
+import { silent } from '../../src/transport/network-options.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import type { Transport } from '../../src/transport/transport.js'
 
 const members = [{ uid: '0000000000000002', nodeId: 'n2', address: { host: 'h', port: 2 } }] as Member[]

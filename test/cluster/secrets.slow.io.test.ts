@@ -2,7 +2,7 @@
 import { afterEach, describe, expect, it } from 'vitest'
 import type { EventOf } from '../../src/cluster/events/events.js'
 import { eventText } from '../../src/cluster/text/events.js'
-import { formatAddress } from '../../src/core/model/address.js'
+import { formatAddress } from '../../src/base/address.js'
 import type { SecretMismatch } from '../../src/transport/transport.js'
 import { waitFor } from '../support/wait.js'
 import { Nodes, type TransportName } from './support.js'

@@ -1,7 +1,7 @@
 /** Many calls can share an abort signal without Node's listener leak warning. */
 import { getEventListeners, getMaxListeners } from 'node:events'
 import { expect, it } from 'vitest'
-import type { Cluster } from '../../src/index.js'
+import type { Cluster } from '../../src/node/index.js'
 import { testCluster } from '../support/test-cluster.js'
 
 const CALLS = 12

@@ -7,7 +7,7 @@ import { clusterFacts } from '../../src/cli/operate/explain-lines.js'
 import type { DescriptorReading, DiskReading } from '../../src/cluster/diagnostics/os-resources.js'
 import { ResourceMonitor } from '../../src/cluster/diagnostics/resource-monitor.js'
 import { eventText } from '../../src/cluster/text/events.js'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { folderForTest } from '../support/folders.js'
 
 const MIB = 2 ** 20

@@ -1,6 +1,6 @@
 /** The order and the deadline of a graceful shutdown, on whole nodes in virtual time. */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../src/index.js'
+import type { Cluster } from '../../src/node/index.js'
 import { cronCoordinator } from '../../src/services/locks/cron.js'
 import { testCluster } from '../support/test-cluster.js'
 

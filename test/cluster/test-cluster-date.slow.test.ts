@@ -1,7 +1,7 @@
 /** `advanceDate` sets the wall clock of a test cluster forward. */
 import { expect, it } from 'vitest'
-import type { Sharded } from '../../src/index.js'
-import type { TestClusterOptions } from '../../src/subpaths/testing.js'
+import type { Sharded } from '../../src/node/index.js'
+import type { TestClusterOptions } from '../../src/node/subpaths/testing.js'
 import { START_DATE_MS, testCluster } from '../support/test-cluster.js'
 
 const DAY_MS = 86_400_000

@@ -1,7 +1,7 @@
 /** A stopped node leaves no timers behind. */
 import { expect, it } from 'vitest'
 import type { Membership } from '../../src/cluster/membership.js'
-import { manual } from '../../src/core/downing/strategies/manual.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { DetectionWorld } from './detection/world.js'
 
 it('no timer is left when all nodes have left, were downed, or were closed', async () => {

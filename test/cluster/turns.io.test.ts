@@ -1,7 +1,7 @@
 /** Tests when a node's state machine runs, and how its final turn is handled. */
 
 import { expect, it, vi } from 'vitest'
-import { manual } from '../../src/core/downing/strategies/manual.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { aMember } from '../support/members.js'
 import { DetectionWorld } from './detection/world.js'
 import { joining, member, OTHER } from './scripted-node.js'

@@ -1,6 +1,6 @@
 /** A node that draws the uid of a member joins with another one. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { startOf } from '../../src/core/model/address.js'
+import { startOf } from '../../src/base/address.js'
 import { nextUid } from '../../src/transport/incarnation.js'
 import { waitFor } from '../support/wait.js'
 import { NATIVE_MISSING, Nodes, statuses } from './support.js'

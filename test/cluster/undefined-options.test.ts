@@ -1,6 +1,6 @@
 /** Optional options accept `undefined` under `exactOptionalPropertyTypes`. */
 import { expectTypeOf, test } from 'vitest'
-import type * as skein from '../../src/index.js'
+import type * as skein from '../../src/node/index.js'
 
 /** The options that must be left out rather than be undefined. */
 type Strict<T> = {

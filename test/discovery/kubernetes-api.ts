@@ -6,7 +6,7 @@ import { createServer, type Server } from 'node:https'
 import type { AddressInfo } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { formatAddress } from '../../src/core/model/address.js'
+import { formatAddress } from '../../src/base/address.js'
 import type { TlsOptions } from '../../src/transport/transport.js'
 import { folderForFile } from '../support/folders.js'
 

@@ -3,7 +3,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { CORE_LIMITS } from '../../src/core/model/limits.js'
+import { CORE_LIMITS } from '../../src/membership/model/limits.js'
 import { notesOf } from '../../src/discovery/endpoint-notes.js'
 import {
   type KubernetesDiscoveryOptions,

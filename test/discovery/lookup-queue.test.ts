@@ -1,6 +1,6 @@
 /** The queue that keeps skein's lookups in one of libuv's slots. */
 import { describe, expect, it } from 'vitest'
-import { LookupQueue } from '../../src/platform/name-lookups.js'
+import { LookupQueue } from '../../src/base/platform/name-lookups.js'
 
 function rig() {
   const running: { host: string; end(code?: string): void }[] = []

@@ -2,7 +2,7 @@
 
 import { describe, expect, it } from 'vitest'
 import { readMessaging } from '../../src/messaging/check-options.js'
-import { namesOf, Reader } from '../../src/options/reader.js'
+import { namesOf, Reader } from '../../src/base/options/reader.js'
 import { OPTIONS } from './endpoint-world.js'
 
 const GIB = 2 ** 30

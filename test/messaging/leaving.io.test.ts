@@ -1,6 +1,6 @@
 /** The requests that a leaving node still accepts. */
 import { expect, onTestFinished, test } from 'vitest'
-import { joinCluster, manual } from '../../src/index.js'
+import { joinCluster, manual } from '../../src/node/index.js'
 import { waitFor } from '../support/wait.js'
 
 const ONE = Uint8Array.of(1)

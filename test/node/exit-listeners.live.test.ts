@@ -1,7 +1,7 @@
 /** The listeners of R8 belong to the process, so this test needs one without other nodes. */
 import { expect, test } from 'vitest'
-import { joinCluster } from '../../src/index.js'
-import { silent } from '../../src/options/network.js'
+import { joinCluster } from '../../src/node/index.js'
+import { silent } from '../../src/transport/network-options.js'
 
 test('a process has one listener for all its nodes, and none once they have closed or failed to join', async () => {
   const counts = () => [process.listenerCount('exit'), process.listenerCount('newListener')]

@@ -14,9 +14,9 @@ import {
   on,
   type UnitContext,
   withCodec,
-} from '../../src/index.js'
+} from '../../src/node/index.js'
 import { serveManagement } from '../../src/operate/management/index.js'
-import { Deferred } from '../../src/time/deferred.js'
+import { Deferred } from '../../src/base/time/deferred.js'
 import { folderForFile } from '../support/folders.js'
 import { waitFor } from '../support/wait.js'
 

@@ -1,7 +1,7 @@
 /** Members, clients and transports have the same `on`, `once` and `off`. */
 import { expect, it, onTestFinished } from 'vitest'
-import { connectCluster, createTransport, joinCluster, type MessageTransport } from '../../src/index.js'
-import { silent } from '../../src/options/network.js'
+import { connectCluster, createTransport, joinCluster, type MessageTransport } from '../../src/node/index.js'
+import { silent } from '../../src/transport/network-options.js'
 
 const listen = '127.0.0.1:0'
 type Node = Pick<MessageTransport, 'on' | 'once' | 'off' | 'close'>

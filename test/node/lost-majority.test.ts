@@ -1,7 +1,7 @@
 /** A side without a quorum keeps its plain calls, and starts no history (F2, A7). All times are virtual. */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../src/index.js'
-import type { TestCluster } from '../../src/subpaths/testing.js'
+import type { Cluster } from '../../src/node/index.js'
+import type { TestCluster } from '../../src/node/subpaths/testing.js'
 import { testCluster } from '../support/test-cluster.js'
 
 const options = { roles: ['worker'] }

@@ -1,7 +1,7 @@
 /** The error for a likely mistake says what to write instead. `mistakes-compiler` covers the types. */
 import { expect, test } from 'vitest'
-import { dispatch, joinCluster, message, on } from '../../src/index.js'
-import { memoryNetwork } from '../../src/subpaths/testing.js'
+import { dispatch, joinCluster, message, on } from '../../src/node/index.js'
+import { memoryNetwork } from '../../src/node/subpaths/testing.js'
 import { errorOf } from '../support/errors.js'
 import { testCluster } from '../support/test-cluster.js'
 

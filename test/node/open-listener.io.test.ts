@@ -6,8 +6,8 @@ import {
   describeOptions,
   type JoinOptions,
   joinCluster,
-} from '../../src/index.js'
-import { isBeyondLoopback } from '../../src/options/open-listener.js'
+} from '../../src/node/index.js'
+import { isBeyondLoopback } from '../../src/transport/open-listener.js'
 import { Authority } from '../transport/tls-certificates.js'
 
 const SECRET = '6f1c0d2a9b8e47c3a5d4e3f2a1b0c9d8'

@@ -1,8 +1,8 @@
 /** Starts and stops the objects whose methods `option-calls.ts` calls. */
-import { connectWithEnvironment } from '../../src/client/connect-cluster.js'
-import type * as skein from '../../src/index.js'
+import { connectWithEnvironment } from '../../src/node/client/connect-cluster.js'
+import type * as skein from '../../src/node/index.js'
 import { startTransport } from '../../src/node/create-transport.js'
-import { ProcessClock } from '../../src/test-cluster/process-clock.js'
+import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
 import { sourcesOn, testCluster } from '../support/test-cluster.js'
 import type { Subjects } from './option-calls.js'
 

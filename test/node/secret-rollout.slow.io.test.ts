@@ -7,7 +7,7 @@ import {
   type JoinOptions,
   joinCluster,
   keepMajority,
-} from '../../src/index.js'
+} from '../../src/node/index.js'
 import { nativeAvailable } from '../../src/transport/native/load.js'
 import { reserveAddress } from '../support/ports.js'
 import { waitFor } from '../support/wait.js'

@@ -15,7 +15,7 @@ import {
   leaseMajority,
   optionsFromEnv,
   staticQuorum,
-} from '../../src/index.js'
+} from '../../src/node/index.js'
 import { warnOfLostSettings } from '../../src/node/lost-settings.js'
 import { flagOf, type SettingTable, variableOf } from '../../src/node/settings/kinds.js'
 import { parseClusterSecrets, readClusterSecrets, readSecrets } from '../../src/node/settings/secret-file.js'

@@ -9,8 +9,8 @@ import {
   on,
   type TypedStream,
   text,
-} from '../../src/index.js'
-import type { TestCluster } from '../../src/subpaths/testing.js'
+} from '../../src/node/index.js'
+import type { TestCluster } from '../../src/node/subpaths/testing.js'
 import { testCluster } from '../support/test-cluster.js'
 
 const who = message<void, string>('who')

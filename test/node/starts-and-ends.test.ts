@@ -1,17 +1,17 @@
 /** Nothing is lost when a member, a client or a transport starts or ends. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { connectWithEnvironment } from '../../src/client/connect-cluster.js'
+import { connectWithEnvironment } from '../../src/node/client/connect-cluster.js'
 import {
   type Cluster,
   type DeadLetter,
   keepMajority,
   type MessageTransport,
   message,
-} from '../../src/index.js'
+} from '../../src/node/index.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { joinWithDependencies } from '../../src/node/join-cluster.js'
-import { DefaultLogger } from '../../src/options/default-logger.js'
-import type { TestCluster } from '../../src/subpaths/testing.js'
+import { DefaultLogger } from '../../src/base/options/default-logger.js'
+import type { TestCluster } from '../../src/node/subpaths/testing.js'
 import { addressOf, World, work } from '../messaging/instances/world.js'
 import { codeOf } from '../support/errors.js'
 import { sourcesOn, testCluster } from '../support/test-cluster.js'

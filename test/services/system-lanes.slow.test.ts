@@ -1,6 +1,6 @@
 /** skein's own traffic beside stuck user lanes, and through relays. Runs in virtual time. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { type Cluster, text } from '../../src/index.js'
+import { type Cluster, text } from '../../src/node/index.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { LaneName, TransportEvent } from '../../src/transport/transport.js'
 import { testCluster } from '../support/test-cluster.js'

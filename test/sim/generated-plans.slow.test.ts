@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { MACHINE_DEFAULTS } from '../../src/core/model/settings.js'
-import { stepRulesOf } from '../../src/core/quorum/step-rules.js'
+import { MACHINE_DEFAULTS } from '../../src/membership/model/settings.js'
+import { stepRulesOf } from '../../src/membership/quorum/step-rules.js'
 import { PLAN_LIMITS, type Plan } from '../../src/lab/sim/plan/plan.js'
 import { BadPlan, readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { PLAN_DEFAULTS, SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'

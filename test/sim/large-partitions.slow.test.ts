@@ -2,8 +2,8 @@
  * A partition of a large cluster affects all nodes at once. Its cost must be bounded, and its events correct.
  */
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
-import { manual } from '../../src/core/downing/strategies/manual.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { type SimNode, Simulation, type SimulationOptions } from '../../src/lab/sim/simulation.js'
 import { SharedLoops } from './shared-loops.js'
 

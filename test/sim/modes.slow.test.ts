@@ -1,6 +1,6 @@
 /** Random faults with mixed steps, beside gateways, under churn, and in the code of large clusters. */
 import { expect, it, vi } from 'vitest'
-import { Context } from '../../src/core/context/context.js'
+import { Context } from '../../src/membership/context/context.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'

@@ -1,6 +1,6 @@
 /** A cluster that has outlived its seeds can still be found. */
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 it('a seed that comes back finds the cluster, though no seed is in it any more', () => {

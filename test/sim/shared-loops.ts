@@ -2,8 +2,8 @@
  * Simulates CPU starvation: many nodes take turns on a few event loops, and each receives its pending inputs
  * as one batch. Heartbeats continue, as on the control thread of a live process.
  */
-import type { Machine } from '../../src/core/machine.js'
-import type { Input } from '../../src/core/model/machine-io.js'
+import type { Machine } from '../../src/membership/machine.js'
+import type { Input } from '../../src/membership/model/machine-io.js'
 import type { SimNode } from '../../src/lab/sim/sim-node.js'
 import type { Simulation } from '../../src/lab/sim/simulation.js'
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
-import { manual } from '../../src/core/downing/strategies/manual.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 const names = (node: SimNode): string => node.state.members.map((m) => m.nodeId).join(' ')

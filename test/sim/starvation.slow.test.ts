@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/core/downing/strategies/keep-majority.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
 import { SharedLoops } from './shared-loops.js'
 

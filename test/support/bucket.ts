@@ -3,7 +3,7 @@
 import { objectSnapshots } from '../../src/services/snapshots/object/object-snapshots.js'
 import type { ObjectStore, StoredObject } from '../../src/services/snapshots/object/object-store.js'
 import type { SnapshotStore } from '../../src/services/snapshots/snapshot-store.js'
-import { refuseCrashed, type Writer } from '../../src/test-cluster/memory-storage.js'
+import { refuseCrashed, type Writer } from '../../src/node/test-cluster/memory-storage.js'
 
 export class BucketInMemory {
   readonly #objects = new Map<string, StoredObject>()

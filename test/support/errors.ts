@@ -1,5 +1,5 @@
 /** Catches the error that a test expects. */
-import type { SkeinError } from '../../src/errors.js'
+import type { SkeinError } from '../../src/base/errors.js'
 
 /** Resolves with what `task` throws or rejects with. Rejects if it succeeds. */
 export async function errorOf(task: Promise<unknown> | (() => unknown)): Promise<SkeinError> {

@@ -1,5 +1,5 @@
 /** Fixtures for members and cluster states. */
-import type { ClusterState, Member } from '../../src/core/model/model.js'
+import type { ClusterState, Member } from '../../src/membership/model/model.js'
 
 export const uidOf = (number: number): string => number.toString(16).padStart(16, '0')
 

@@ -1,6 +1,6 @@
 /** A balanced address on the in-memory network. Like a Kubernetes Service, it redirects each new connection. */
-import { type Address, sameAddress } from '../../src/core/model/address.js'
-import type { TestNetwork } from '../../src/test-cluster/test-network.js'
+import { type Address, sameAddress } from '../../src/base/address.js'
+import type { TestNetwork } from '../../src/node/test-cluster/test-network.js'
 import type { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 
 export interface MemoryBalancer {

@@ -2,7 +2,7 @@
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type Server } from 'node:net'
-import type { Address } from '../../src/core/model/address.js'
+import type { Address } from '../../src/base/address.js'
 
 const HOST = '127.0.0.1'
 /** The range is below the kernel's ephemeral ports, and below the ports that `skein` commands choose. */

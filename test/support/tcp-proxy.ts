@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { onTestFinished } from 'vitest'
-import type { Address } from '../../src/core/model/address.js'
+import type { Address } from '../../src/base/address.js'
 
 export interface TcpProxy {
   readonly port: number

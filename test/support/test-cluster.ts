@@ -1,7 +1,7 @@
 /** Clusters in virtual time that repeat exactly. */
 import { type NodeSources, seededSources } from '../../src/cluster/lifecycle/sources.js'
-import { testCluster as startCluster, type TestClusterOptions } from '../../src/subpaths/testing.js'
-import { createRandom } from '../../src/time/random.js'
+import { testCluster as startCluster, type TestClusterOptions } from '../../src/node/subpaths/testing.js'
+import { createRandom } from '../../src/base/time/random.js'
 import { TEST_SEED } from './seed.js'
 
 export const START_DATE_MS = Date.UTC(2026, 0)

@@ -1,6 +1,6 @@
 /** A downing lease on a virtual clock. `memoryLease` follows the real one. */
 import { LeaseState } from '../../src/cluster/lease/lease-state.js'
-import type { Lease } from '../../src/index.js'
+import type { Lease } from '../../src/node/index.js'
 
 export function virtualLease(now: () => number, ttlMs = 10_000) {
   const state = new LeaseState()

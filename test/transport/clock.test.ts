@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { createRandom, forkRandom, randomInteger } from '../../src/time/random.js'
-import { RealClock, VirtualClock } from '../../src/time/virtual-clock.js'
+import { createRandom, forkRandom, randomInteger } from '../../src/base/time/random.js'
+import { RealClock, VirtualClock } from '../../src/base/time/virtual-clock.js'
 
 describe('virtual clock', () => {
   it('runs timers by time, then by insertion, and skips cancelled ones', () => {

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { createRandom } from '../../src/time/random.js'
+import { createRandom } from '../../src/base/time/random.js'
 import { Authenticator } from '../../src/transport/control/auth.js'
 import type { ConnectionId, Input } from '../../src/transport/control/io.js'
 import type { DataLane } from '../../src/transport/transport.js'

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { Deadline, DeadlineHeap } from '../../src/time/deadlines.js'
+import { Deadline, DeadlineHeap } from '../../src/base/time/deadlines.js'
 
 type Step =
   | { readonly do: 'set'; which: number; atMs: number }

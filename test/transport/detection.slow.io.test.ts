@@ -1,7 +1,7 @@
 /** Runs the same fault with and without each detection feature, on both engines. */
 import { describe, expect, it } from 'vitest'
-import { type Address, makeUid, type Uid } from '../../src/core/model/address.js'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { type Address, makeUid, type Uid } from '../../src/base/address.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { DIAL_DEFAULTS, HEARTBEAT_DEFAULTS } from '../../src/transport/defaults.js'
 import { type EngineKind, MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { HeartbeatOptions, Transport, TransportEvent } from '../../src/transport/transport.js'

@@ -1,6 +1,6 @@
 /** A PlaneRig with shortcuts for commands and for the peer's actions. */
 
-import type { Address } from '../../src/core/model/address.js'
+import type { Address } from '../../src/base/address.js'
 import type { DialFailure } from '../../src/transport/control/io.js'
 import {
   encodeFrame,

@@ -1,7 +1,7 @@
 /** The socket whose other end is this node. */
 
 import { beforeEach, describe, expect, it } from 'vitest'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { LoopSocket } from '../../src/transport/loop-socket.js'
 
 let clock: VirtualClock

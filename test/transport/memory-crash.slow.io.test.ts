@@ -1,7 +1,7 @@
 /** Closing a crashed node of `memoryNetwork` does not hang. */
 import { describe, expect, it } from 'vitest'
-import { type Cluster, joinCluster, manual } from '../../src/index.js'
-import { memoryNetwork, type TestNetwork } from '../../src/subpaths/testing.js'
+import { type Cluster, joinCluster, manual } from '../../src/node/index.js'
+import { memoryNetwork, type TestNetwork } from '../../src/node/subpaths/testing.js'
 
 async function pair(): Promise<readonly [TestNetwork, Cluster, Cluster]> {
   const network = memoryNetwork()

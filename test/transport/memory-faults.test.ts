@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import type { Address } from '../../src/core/model/address.js'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
+import type { Address } from '../../src/base/address.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { MemoryStream } from '../../src/transport/memory/memory-stream.js'
 

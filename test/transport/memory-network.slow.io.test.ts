@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { type Address, makeUid, type Uid } from '../../src/core/model/address.js'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { type Address, makeUid, type Uid } from '../../src/base/address.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { type EngineKind, MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { MemoryStream } from '../../src/transport/memory/memory-stream.js'
 import type { Transport, TransportEvent } from '../../src/transport/transport.js'

@@ -1,6 +1,6 @@
 import { mock } from 'node:test'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { OneTimer, systemClock } from '../../src/time/clock.js'
+import { OneTimer, systemClock } from '../../src/base/time/clock.js'
 
 /** Resolves once a timer has fired three times, with the same delay. */
 function fireThrice(): Promise<void> {

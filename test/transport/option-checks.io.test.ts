@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { VirtualClock } from '../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import { createNetTransport } from '../../src/transport/net/net-transport.js'
 import { checkSecrets, refuseTls } from '../../src/transport/option-checks.js'

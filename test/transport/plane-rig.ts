@@ -1,5 +1,5 @@
 /** Drives one engine by hand: inputs at chosen times, effects kept for the test to look at. */
-import type { Address, Uid } from '../../src/core/model/address.js'
+import type { Address, Uid } from '../../src/base/address.js'
 import type { EngineAuth } from '../../src/transport/control/auth.js'
 import { ControlPlane, type ControlPlaneOptions } from '../../src/transport/control/control-plane.js'
 import { FrameBuffer } from '../../src/transport/control/frame-buffer.js'

@@ -1,7 +1,7 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { inspect } from 'node:util'
 import { describe, expect, it } from 'vitest'
-import { plainTls } from '../../src/options/network.js'
+import { plainTls } from '../../src/transport/network-options.js'
 import { checkServerTls, checkTls } from '../../src/transport/tls-options.js'
 import type { CertificateOptions } from '../../src/transport/transport.js'
 import { hasOpenssl, pfxOf, revocationsBy } from './openssl.js'

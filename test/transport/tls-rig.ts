@@ -1,7 +1,7 @@
 import { connect as connectPlain, type Socket } from 'node:net'
 import * as tls from 'node:tls'
 import { afterEach, beforeEach } from 'vitest'
-import type { Address } from '../../src/core/model/address.js'
+import type { Address } from '../../src/base/address.js'
 import { nativeAvailable } from '../../src/transport/native/load.js'
 import { createNativeTransport } from '../../src/transport/native/native-transport.js'
 import { createNetTransport } from '../../src/transport/net/net-transport.js'

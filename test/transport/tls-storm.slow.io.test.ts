@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Socket } from 'node:net'
 import { describe, expect, it } from 'vitest'
-import { createTransport } from '../../src/index.js'
+import { createTransport } from '../../src/node/index.js'
 import { TRANSPORT_LIMITS } from '../../src/transport/limits.js'
 import { counter, eventsOf, freshUid, isLinked, type Node } from './contract/harness.js'
 import {

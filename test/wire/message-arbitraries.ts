@@ -3,9 +3,9 @@
  * their edges.
  */
 import fc from 'fast-check'
-import { NO_UID, type Uid } from '../../src/core/model/address.js'
-import { CORE_LIMITS } from '../../src/core/model/limits.js'
-import type { Message } from '../../src/core/model/messages.js'
+import { NO_UID, type Uid } from '../../src/base/address.js'
+import { CORE_LIMITS } from '../../src/membership/model/limits.js'
+import type { Message } from '../../src/membership/model/messages.js'
 import {
   type BroadcastsEntry,
   type Delta,
@@ -17,7 +17,7 @@ import {
   NOTICES,
   type PresenceEntry,
   type RowsEntry,
-} from '../../src/core/model/model.js'
+} from '../../src/membership/model/model.js'
 import { WIRE_LIMITS } from '../../src/wire/limits.js'
 
 const counter = (min: number): fc.Arbitrary<number> =>

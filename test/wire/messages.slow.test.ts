@@ -4,9 +4,9 @@ import { isDeepStrictEqual } from 'node:util'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { sampleDelta } from '../../bench/micro/sample-delta.js'
-import { NO_UID } from '../../src/core/model/address.js'
-import { CORE_LIMITS } from '../../src/core/model/limits.js'
-import type { Message } from '../../src/core/model/messages.js'
+import { NO_UID } from '../../src/base/address.js'
+import { CORE_LIMITS } from '../../src/membership/model/limits.js'
+import type { Message } from '../../src/membership/model/messages.js'
 import type {
   Broadcast,
   Delta,
@@ -14,7 +14,7 @@ import type {
   MemberEntry,
   PresenceEntry,
   RowsEntry,
-} from '../../src/core/model/model.js'
+} from '../../src/membership/model/model.js'
 import { WIRE_LIMITS } from '../../src/wire/limits.js'
 import { MESSAGE_SHAPE } from '../../src/wire/message-shape.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'

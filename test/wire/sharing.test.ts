@@ -2,13 +2,13 @@
 
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import type { Message } from '../../src/core/model/messages.js'
-import type { Delta, MemberEntry } from '../../src/core/model/model.js'
+import type { Message } from '../../src/membership/model/messages.js'
+import type { Delta, MemberEntry } from '../../src/membership/model/model.js'
 import { EncodeTables } from '../../src/wire/encode-tables.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
 import { pooled } from '../../src/wire/pool.js'
 import { clearUidTexts, uidText } from '../../src/wire/uid-text.js'
-import { at, delta, entry, presence, range, uid } from '../core/scene.js'
+import { at, delta, entry, presence, range, uid } from '../membership/scene.js'
 
 const gossip = (parts: Partial<Delta>): Message => ({ type: 'gossip', delta: delta(parts) })
 

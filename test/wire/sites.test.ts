@@ -1,10 +1,10 @@
 import { expect, it } from 'vitest'
-import { CENTER_MESSAGE_KINDS } from '../../src/core/model/data-centers.js'
-import { EMPTY_DELTA, stamped } from '../../src/core/model/entry-factories.js'
-import type { Message } from '../../src/core/model/messages.js'
-import type { MemberEntry } from '../../src/core/model/model.js'
+import { CENTER_MESSAGE_KINDS } from '../../src/membership/model/data-centers.js'
+import { EMPTY_DELTA, stamped } from '../../src/membership/model/entry-factories.js'
+import type { Message } from '../../src/membership/model/messages.js'
+import type { MemberEntry } from '../../src/membership/model/model.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'
-import { presence } from '../core/scene.js'
+import { presence } from '../membership/scene.js'
 
 const uid = '62f3f95a000975ba'
 const member: MemberEntry = {

@@ -1,5 +1,5 @@
 /** The types of `reference-points.mjs`, which a test imports. */
-import type { DetectorEntry } from '../../../src/detectors/catalogue.js'
+import type { DetectorEntry } from '../../../src/lab/detectors/catalogue.js'
 import type { PreparedTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import type { Quality } from '../../../src/lab/accuracy/replay/quality.js'
 import type { LinkPlan } from '../../../src/lab/accuracy/trace/synthesise.js'

@@ -1,7 +1,7 @@
 // Measures the heap that long-lived members retain after other members have come and gone, and after rejoins.
 // It runs in virtual time. To save CPU time, tombstones expire after a minute instead of hours, and the
 // directory keeps `--former` former members instead of 256.
-import { MACHINE_DEFAULTS } from '../../../dist/core/model/settings.js'
+import { MACHINE_DEFAULTS } from '../../../dist/membership/model/settings.js'
 import { DIRECTORY_LIMITS } from '../../../dist/services/directory/limits.js'
 import { number, readFlags } from '../../lib/flags.mjs'
 import { measureHeap } from './heap.mjs'

@@ -1,9 +1,9 @@
 // Three long-lived members in virtual time, beside members that come and go. All of them use the services.
 // Unlike `testCluster`, the scenario keeps no reference to a node that has stopped.
-import { DiskInMemory } from '../../../dist/test-cluster/memory-storage.js'
-import { testNetwork } from '../../../dist/test-cluster/test-network.js'
-import { TestProcess } from '../../../dist/test-cluster/test-process.js'
-import { TestTime } from '../../../dist/test-cluster/test-time.js'
+import { DiskInMemory } from '../../../dist/node/test-cluster/memory-storage.js'
+import { testNetwork } from '../../../dist/node/test-cluster/test-network.js'
+import { TestProcess } from '../../../dist/node/test-cluster/test-process.js'
+import { TestTime } from '../../../dist/node/test-cluster/test-time.js'
 
 const STEP_TIMEOUT_MS = 300_000
 const CRASH_EVERY = 10

@@ -1,6 +1,6 @@
 // Hosts many members that reply with their nodeId. As in the load test, they run no services.
 import { joinAsMember } from '../../../dist/cluster/join-as-member.js'
-import { manual } from '../../../dist/index.js'
+import { manual } from '../../../dist/node/index.js'
 import { serve } from '../../lib/serve.mjs'
 
 const nodes = []

@@ -1,5 +1,5 @@
 /** Makes the one call of `skein call`, and prints its responses. */
-import { isSkeinError, SkeinError } from '../../errors.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
 import type { Codec } from '../../messaging/codecs/codec.js'
 import { message } from '../../messaging/codecs/message-type.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'

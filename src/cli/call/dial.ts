@@ -1,5 +1,5 @@
 /** Tells a service that cannot be reached from one that refuses the handshake. */
-import { isSkeinError, SkeinError } from '../../errors.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
 import { EXIT } from '../exit.js'
 import { OperatorError } from '../operate/operator-error.js'

@@ -1,7 +1,7 @@
 /** Converts a downing decision to the output of `skein decide`. */
-import { type Decided, reverse } from '../../core/downing/decide.js'
-import type { Observation, Verdict } from '../../core/model/downing-strategy.js'
-import type { DowningDecision, DowningEvidence } from '../../core/model/model.js'
+import { type Decided, reverse } from '../../membership/downing/decide.js'
+import type { Observation, Verdict } from '../../membership/model/downing-strategy.js'
+import type { DowningDecision, DowningEvidence } from '../../membership/model/model.js'
 
 export interface Answer {
   /** Null if there is no decision. */

@@ -1,6 +1,6 @@
 /** `skein decide`: a dry run of the downing strategies. */
 import { Command } from 'commander'
-import { BadText, readJsonText } from '../../options/text-file.js'
+import { BadText, readJsonText } from '../../base/options/text-file.js'
 import { EXIT, exitHelp } from '../exit.js'
 import { printFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'

@@ -1,6 +1,6 @@
 /** Evaluates each situation in a file. An invalid situation does not affect the others. */
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { BadText, parseJson } from '../../options/text-file.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { BadText, parseJson } from '../../base/options/text-file.js'
 import type { Answer } from './answer.js'
 import { decideMoment } from './moment.js'
 import { fields, id, list, readMoment } from './situation.js'

@@ -1,9 +1,9 @@
 /** Evaluates one situation from the viewpoint of its `self` node. */
 
-import { decide } from '../../core/downing/decide.js'
-import type { Observation, ObservedAccusation } from '../../core/model/downing-strategy.js'
-import type { MemberStatus } from '../../core/model/model.js'
-import { endsByQuarantine, mayDecide } from '../../core/state/member-status.js'
+import { decide } from '../../membership/downing/decide.js'
+import type { Observation, ObservedAccusation } from '../../membership/model/downing-strategy.js'
+import type { MemberStatus } from '../../membership/model/model.js'
+import { endsByQuarantine, mayDecide } from '../../membership/state/member-status.js'
 import { type Answer, answerOf, nothing } from './answer.js'
 import type { Moment, QuarantineNotice, Situation } from './situation.js'
 

@@ -1,5 +1,5 @@
-import { unknownOption } from '../../options/invalid-option.js'
-import { intendedName } from '../../options/nearest.js'
+import { unknownOption } from '../../base/options/invalid-option.js'
+import { intendedName } from '../../base/options/nearest.js'
 
 /** Creates a check that refuses misspelled keys. Other keys pass, because a file of test vectors has its own. */
 export function typoCheck(names: Readonly<Record<string, true>>): (source: unknown, prefix?: string) => void {

@@ -1,7 +1,7 @@
 /** Connects to a node through its local control socket or, with `--url`, its management server. */
 
 import type { Closed } from '../../cluster/events/events.js'
-import type { ClusterState } from '../../core/model/model.js'
+import type { ClusterState } from '../../membership/model/model.js'
 import type { AgentClient } from './agent-client.js'
 import { findAgent } from './find-agent.js'
 import { NoAgent, wrongUsage } from './operator-error.js'

@@ -1,7 +1,7 @@
 /** `skein down`: permanently removes a member. */
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
-import type { Member } from '../../core/model/model.js'
+import type { Member } from '../../membership/model/model.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
 import { namedMember } from './named-member.js'

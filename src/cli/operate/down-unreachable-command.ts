@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
-import type { Member } from '../../core/model/model.js'
+import type { Member } from '../../membership/model/model.js'
 import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'

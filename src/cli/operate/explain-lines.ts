@@ -6,7 +6,7 @@ import { durationText } from '../../cluster/text/duration.js'
 import { nodeText } from '../../cluster/text/events.js'
 import { faultLines } from '../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../cluster/text/waits.js'
-import type { MemberFacts } from '../../core/view/explain.js'
+import type { MemberFacts } from '../../membership/view/explain.js'
 import type { Paint } from '../style.js'
 import { wrapText } from '../wrap-text.js'
 

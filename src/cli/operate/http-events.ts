@@ -1,7 +1,7 @@
 /** Reads a management server's event stream over a WebSocket. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import WebSocket from 'ws'
-import type { ClusterState } from '../../core/model/model.js'
+import type { ClusterState } from '../../membership/model/model.js'
 import { printable } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import type { EventJson } from '../../operate/control-socket/protocol.js'

@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import type { Closed } from '../../cluster/events/events.js'
 import { blockersText, nodeText } from '../../cluster/text/events.js'
-import type { ClusterState, Member } from '../../core/model/model.js'
+import type { ClusterState, Member } from '../../membership/model/model.js'
 import { whole } from '../whole.js'
 import type { AgentClient } from './agent-client.js'
 import { connectAgent, disconnectedError, views } from './connect.js'

@@ -1,8 +1,8 @@
 /** Converts a cluster state to the rows used by `skein members` and `skein watch`. */
 
-import { formatAddress, startOf } from '../../core/model/address.js'
-import type { ClusterState, Member } from '../../core/model/model.js'
-import { type Site, siteOf } from '../../core/model/site.js'
+import { formatAddress, startOf } from '../../base/address.js'
+import type { ClusterState, Member } from '../../membership/model/model.js'
+import { type Site, siteOf } from '../../membership/model/site.js'
 
 /** One member in the output of `skein members --json`. */
 export interface MemberRow extends Site {

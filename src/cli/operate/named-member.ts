@@ -1,9 +1,9 @@
 /** Resolves a member name from the command line. */
 import { findMember, MEMBERS_LISTED_MAX } from '../../cluster/messaging/member-lookup.js'
-import { formatAddress } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
-import { isSkeinError } from '../../errors.js'
-import { nearest } from '../../options/nearest.js'
+import { formatAddress } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
+import { isSkeinError } from '../../base/errors.js'
+import { nearest } from '../../base/options/nearest.js'
 import { OperatorError } from './operator-error.js'
 
 /** Accepts a nodeId, address or uid. In a large cluster, the error suggests the closest name. */

@@ -1,5 +1,5 @@
 /** The errors of operator commands, and their exit codes. */
-import { isSkeinError } from '../../errors.js'
+import { isSkeinError } from '../../base/errors.js'
 import { EXIT } from '../exit.js'
 import { printFailure, USAGE_CODE } from '../failure.js'
 

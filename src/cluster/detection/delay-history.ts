@@ -4,14 +4,14 @@
  *
  * The model sets the timeout for all peers. So the worst peer counts only as much as the second worst.
  */
-import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
-import type { Network } from '../../detectors/quality/configurator.js'
+import { type Address, formatAddress, type Uid } from '../../base/address.js'
+import type { Network } from '../../transport/detectors/quality/configurator.js'
 import {
   type Lateness,
   latenessTail,
   RETRANSMIT_MS,
   type SeenStalls,
-} from '../../detectors/quality/lateness.js'
+} from '../../transport/detectors/quality/lateness.js'
 import type { PeerDetection } from '../../transport/transport.js'
 import { type BeatTimes, type LateBeats, lateBeatsSince, withoutOutages } from './late-beats.js'
 

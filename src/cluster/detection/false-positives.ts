@@ -1,6 +1,6 @@
 /** Counts false positives: members that were reported unreachable and recovered, also after a partition. */
-import type { Uid } from '../../core/model/address.js'
-import type { ClusterEvent } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { ClusterEvent } from '../../membership/model/model.js'
 
 export class FalsePositiveCounter {
   mistakes = 0

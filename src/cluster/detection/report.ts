@@ -2,8 +2,8 @@
  * The result of `cluster.detection()`: targets, settings and measured quality, using the metrics of Chen,
  * Toueg and Aguilera.
  */
-import type { Address, Uid } from '../../core/model/address.js'
-import type { DetectionSetting, DetectionTargets } from '../../detectors/quality/configurator.js'
+import type { Address, Uid } from '../../base/address.js'
+import type { DetectionSetting, DetectionTargets } from '../../transport/detectors/quality/configurator.js'
 import type { PeerDetection, PeerStatus } from '../../transport/transport.js'
 import type { FalsePositiveCounter } from './false-positives.js'
 

@@ -1,6 +1,6 @@
 /** Validates the `detection` option, and derives the initial heartbeat settings from its targets. */
-import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
-import { phiAkkaInverse } from '../../detectors/phi-akka.js'
+import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
+import { phiAkkaInverse } from '../../transport/detectors/phi-akka.js'
 import {
   boundedSettingFor,
   configure,
@@ -11,12 +11,12 @@ import {
   type Network,
   settingFor,
   type Terms,
-} from '../../detectors/quality/configurator.js'
-import type { VerdictPolicy } from '../../detectors/quality/verdict.js'
-import { integer, real } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import type { Reader } from '../../options/reader.js'
-import type { OptionOrigin } from '../../options/types.js'
+} from '../../transport/detectors/quality/configurator.js'
+import type { VerdictPolicy } from '../../transport/detectors/quality/verdict.js'
+import { integer, real } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import type { Reader } from '../../base/options/reader.js'
+import type { OptionOrigin } from '../../base/options/types.js'
 import { HEARTBEAT_DEFAULTS } from '../../transport/defaults.js'
 import type { HeartbeatOptions } from '../../transport/transport.js'
 import { beatBytes } from './cost.js'

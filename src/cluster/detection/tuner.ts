@@ -13,7 +13,7 @@ import {
   reevaluate,
   settingWithin,
   type Terms,
-} from '../../detectors/quality/configurator.js'
+} from '../../transport/detectors/quality/configurator.js'
 
 /** How long a setting must fall short of the targets before it is changed. */
 export const REPAIR_AFTER_MS = 30_000

@@ -2,7 +2,7 @@
  * What a node reports about its right to run units, locks and elections. See docs/guarantees.md.
  * docs/internals/rules.md defines voter, record, index, history and term.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 
 /** A node that exclusive work waits for. */
 export interface MissingNode {

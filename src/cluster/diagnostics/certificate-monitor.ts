@@ -3,9 +3,9 @@
  * only new connections, so without these checks it would go unnoticed until a peer has to reconnect.
  */
 import { X509Certificate } from 'node:crypto'
-import { type Address, formatAddress } from '../../core/model/address.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import type { ShellClock } from '../../time/clock.js'
+import { type Address, formatAddress } from '../../base/address.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { type OwnFault, ownCertificateFaults } from '../../transport/own-certificate.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { subjectOf } from '../../transport/tls-options.js'

@@ -1,7 +1,7 @@
 /** The result of `cluster.explain()`: the core's diagnostic data, with a description of each item. */
 
-import type { Uid } from '../../core/model/address.js'
-import type { OtherCluster } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { OtherCluster } from '../../membership/model/model.js'
 import type {
   AdmissionFacts,
   BadLinkFacts,
@@ -12,7 +12,7 @@ import type {
   MemberFacts,
   PhaseFacts,
   QuarantineFacts,
-} from '../../core/view/explain.js'
+} from '../../membership/view/explain.js'
 import type { DetectionReport } from '../detection/report.js'
 import { type DataCenterFacts, dataCenterFacts } from '../text/data-centers.js'
 import { ExplainText } from '../text/explain.js'

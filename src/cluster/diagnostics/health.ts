@@ -1,9 +1,9 @@
 /** Computes a node's readiness, for `cluster.health()` and `/health/ready`. */
 
-import type { Uid } from '../../core/model/address.js'
-import type { ClusterState } from '../../core/model/model.js'
-import { isInService } from '../../core/model/serving.js'
-import type { StayingVoters } from '../../core/view/staying-voters.js'
+import type { Uid } from '../../base/address.js'
+import type { ClusterState } from '../../membership/model/model.js'
+import { isInService } from '../../membership/model/serving.js'
+import type { StayingVoters } from '../../membership/view/staying-voters.js'
 import type { EventHub } from '../events/hub.js'
 import { eventText } from '../text/events.js'
 

@@ -1,5 +1,5 @@
 /** Forwards heartbeat arrivals to listeners. For speed, the transport reports them only while one exists. */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { Transport, TransportEvent } from '../../transport/transport.js'
 
 /** An entry of a heartbeat recording. Times are monotonic milliseconds. */

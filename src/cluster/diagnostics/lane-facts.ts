@@ -1,5 +1,5 @@
 /** Summarizes a node's data connections (lanes), for `explain()` and metrics. */
-import { formatAddress } from '../../core/model/address.js'
+import { formatAddress } from '../../base/address.js'
 import { STALL_ADVICE } from '../../messaging/peers/stalled-lanes.js'
 import {
   type LaneCarrier,

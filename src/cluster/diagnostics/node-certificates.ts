@@ -1,9 +1,9 @@
 /** The certificates of a member, a client or a transport: their monitor, and `setTls`. */
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
-import { needsAction } from '../../options/default-logger.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { plainTls } from '../../options/network.js'
-import type { Logger } from '../../options/types.js'
+import { needsAction } from '../../base/options/default-logger.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { plainTls } from '../../transport/network-options.js'
+import type { Logger } from '../../base/options/types.js'
 import { requireTls } from '../../transport/option-checks.js'
 import type { CertificateOptions, TlsOptions, Transport } from '../../transport/transport.js'
 import { CertificateMonitor, type CertificateOwner } from './certificate-monitor.js'

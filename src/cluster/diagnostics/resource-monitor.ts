@@ -2,7 +2,7 @@
  * Reports when disk space or file descriptors run out. The symptoms are misleading: they resemble network
  * failures, and `node:net` silently drops connections that it cannot accept.
  */
-import type { ShellClock } from '../../time/clock.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import type { ShellEvent } from '../events/events.js'
 import { durationText } from '../text/duration.js'
 import type { Shortage } from './explanation.js'

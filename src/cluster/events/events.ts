@@ -1,8 +1,8 @@
 /** The public events of a node: those of the membership core and those of the runtime. */
 
-import type { Address, Uid, UniqueAddress } from '../../core/model/address.js'
-import type { ClusterEvent, ClusterState, Member, TerminationReason } from '../../core/model/model.js'
-import type { DetectionTargets } from '../../detectors/quality/configurator.js'
+import type { Address, Uid, UniqueAddress } from '../../base/address.js'
+import type { ClusterEvent, ClusterState, Member, TerminationReason } from '../../membership/model/model.js'
+import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
 import type { MessagingEvent } from '../../messaging/endpoint.js'
 import type {
   BadInputReason,

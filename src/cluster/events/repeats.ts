@@ -1,5 +1,5 @@
 /** Summarises a member's repetitive log lines: those of calls, refused dials, and shard starts and stops. */
-import { formatAddress } from '../../core/model/address.js'
+import { formatAddress } from '../../base/address.js'
 import { Repeats, type Series } from '../../messaging/log/repeats.js'
 import { callSeries, DIAL_WINDOW_MS } from '../../messaging/log/series.js'
 import type { ShellEvent } from './events.js'

@@ -2,7 +2,7 @@
  * An event iterator with a bounded buffer. On overflow it delivers the buffered events and then throws, so a
  * slow reader never misses events silently.
  */
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import type { StreamItem } from './events.js'
 
 interface Waiter {

@@ -3,8 +3,8 @@
  * on). Events without a duration are published on `skein:event`.
  */
 import { tracingChannel } from 'node:diagnostics_channel'
-import type { Uid } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
 
 export interface JoinTrace {
   readonly cluster: string

@@ -3,7 +3,7 @@
  * The starting node ignores such a list, so that it does not join the original's cluster (F5 in
  * docs/internals/rules.md).
  */
-import { type Address, formatAddress, sameAddress } from '../../core/model/address.js'
+import { type Address, formatAddress, sameAddress } from '../../base/address.js'
 import type { StoredMember } from './last-members.js'
 
 export interface StartingNode {

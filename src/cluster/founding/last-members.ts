@@ -2,8 +2,8 @@
  * Selects the members that a node remembers. After a restart it asks them for a cluster to join, and may form
  * one when most of them answer as non-members (F1 and F2 in docs/internals/rules.md).
  */
-import type { ClusterEvent, ClusterState, Member } from '../../core/model/model.js'
-import type { LastMember } from '../../core/model/settings.js'
+import type { ClusterEvent, ClusterState, Member } from '../../membership/model/model.js'
+import type { LastMember } from '../../membership/model/settings.js'
 
 /** At most this many joining members, and this many earlier ones, are remembered as `isFormer`. */
 const FORMER_MAX = 15

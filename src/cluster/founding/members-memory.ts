@@ -3,8 +3,8 @@
  * it to each new incarnation. The stored list also holds the configured seeds and `sentTo`, as entries with
  * an empty nodeId.
  */
-import { type Address, sameAddress } from '../../core/model/address.js'
-import type { LastMember } from '../../core/model/settings.js'
+import { type Address, sameAddress } from '../../base/address.js'
+import type { LastMember } from '../../membership/model/settings.js'
 import { type LastMembersStore, type StoredMember, withFormer } from './last-members.js'
 
 export class MembersMemory {

@@ -1,8 +1,8 @@
 // A lease that the processes of one machine share through a file.
 
 import { randomUUID } from 'node:crypto'
-import { optionsCheck } from '../../options/argument.js'
-import { type MachineClock, machineClock } from '../../platform/host-clock.js'
+import { optionsCheck } from '../../base/options/argument.js'
+import { type MachineClock, machineClock } from '../../base/platform/host-clock.js'
 import type { Lease } from './lease.js'
 import { LeaseLog } from './lease-log.js'
 import { TTL_MS } from './ttl.js'

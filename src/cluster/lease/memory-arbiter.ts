@@ -1,5 +1,5 @@
 /** An in-memory arbiter for tests. */
-import { refuseOptions } from '../../options/argument.js'
+import { refuseOptions } from '../../base/options/argument.js'
 import type { Arbiter } from './arbiter.js'
 
 /** Creates an arbiter for nodes that run in one process. Pass the same object to every node. */

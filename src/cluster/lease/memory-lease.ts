@@ -1,6 +1,6 @@
 // An in-memory lease for tests.
 
-import { optionsCheck } from '../../options/argument.js'
+import { optionsCheck } from '../../base/options/argument.js'
 import type { Lease } from './lease.js'
 import { LeaseState } from './lease-state.js'
 import { TTL_MS } from './ttl.js'

@@ -5,11 +5,11 @@
  * The machine is never re-entered: an input that arrives while effects are applied waits for the next step.
  */
 
-import type { FormationTracker } from '../../core/founding/formation-facts.js'
-import { type Address, parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
-import type { Observation } from '../../core/model/downing-strategy.js'
-import type { Effect, Input, NextIncarnation } from '../../core/model/machine-io.js'
-import type { Message } from '../../core/model/messages.js'
+import type { FormationTracker } from '../../membership/founding/formation-facts.js'
+import { type Address, parseAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import type { Observation } from '../../membership/model/downing-strategy.js'
+import type { Effect, Input, NextIncarnation } from '../../membership/model/machine-io.js'
+import type { Message } from '../../membership/model/messages.js'
 import type {
   Affiliation,
   ClusterEvent,
@@ -19,15 +19,15 @@ import type {
   Metadata,
   ReportedDate,
   TerminationReason,
-} from '../../core/model/model.js'
-import { BACKLOG_MS } from '../../core/model/pacing.js'
-import type { IdentityRules, LastMember } from '../../core/model/settings.js'
-import { type SizeThresholds, sizesOf } from '../../core/model/size-thresholds.js'
-import type { ClusterFacts } from '../../core/view/explain.js'
-import type { StayingVoters } from '../../core/view/staying-voters.js'
-import type { Troubles } from '../../core/view/troubles.js'
-import type { WorkCounts } from '../../core/work-counts.js'
-import type { ShellClock } from '../../time/clock.js'
+} from '../../membership/model/model.js'
+import { BACKLOG_MS } from '../../membership/model/pacing.js'
+import type { IdentityRules, LastMember } from '../../membership/model/settings.js'
+import { type SizeThresholds, sizesOf } from '../../membership/model/size-thresholds.js'
+import type { ClusterFacts } from '../../membership/view/explain.js'
+import type { StayingVoters } from '../../membership/view/staying-voters.js'
+import type { Troubles } from '../../membership/view/troubles.js'
+import type { WorkCounts } from '../../membership/work-counts.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import type { Transport, TransportEvent } from '../../transport/transport.js'
 import { forgetEntriesOf } from '../../wire/entry-cache.js'
 import { RUNTIME_LIMITS } from '../limits.js'

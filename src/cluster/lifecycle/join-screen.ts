@@ -1,6 +1,6 @@
 /** Connects a `JoinScreen` to the lanes and the control links of one incarnation. */
-import type { UniqueAddress } from '../../core/model/address.js'
-import { isSkeinError, SkeinError } from '../../errors.js'
+import type { UniqueAddress } from '../../base/address.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
 import { type TopicTable, UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import type { Endpoints } from '../../messaging/endpoints.js'
 import { nodeText } from '../../messaging/log/event-text.js'

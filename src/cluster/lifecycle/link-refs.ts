@@ -1,7 +1,7 @@
 /**
  * Shares the links of one transport between membership and messaging. A link closes when neither needs it.
  */
-import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
+import { type Address, formatAddress, type Uid } from '../../base/address.js'
 import type { Transport } from '../../transport/transport.js'
 
 export type LinkLayer = Pick<Transport, 'connect' | 'disconnect'>

@@ -2,10 +2,10 @@
  * What one process carries from one incarnation to the next: the members that it remembers, and whether, when
  * and where it rejoins. It does no I/O. The live node (`supervisor.ts`) and the simulator both run it.
  */
-import type { Address } from '../../core/model/address.js'
-import type { ClusterEvent, ClusterState } from '../../core/model/model.js'
-import type { LastMember, MachineSettings } from '../../core/model/settings.js'
-import type { ShellClock } from '../../time/clock.js'
+import type { Address } from '../../base/address.js'
+import type { ClusterEvent, ClusterState } from '../../membership/model/model.js'
+import type { LastMember, MachineSettings } from '../../membership/model/settings.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { type LastMembersStore, lastMembersOf, othersOf, withFormer } from '../founding/last-members.js'
 import { MembersMemory } from '../founding/members-memory.js'
 import type { Ending } from './incarnation.js'

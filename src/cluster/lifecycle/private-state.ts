@@ -2,8 +2,8 @@
  * The nodes of one process share their member lists. A program may sort a list in place, so it gets copies, and
  * only skein's own code reads the shared ones.
  */
-import { memoized } from '../../core/model/memoized.js'
-import type { ClusterState, Member } from '../../core/model/model.js'
+import { memoized } from '../../membership/model/memoized.js'
+import type { ClusterState, Member } from '../../membership/model/model.js'
 
 /** Returns the copier of one node. A copy keeps its identity for as long as its original does. */
 export function stateCopier(): (shared: ClusterState) => ClusterState {

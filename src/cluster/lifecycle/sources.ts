@@ -1,5 +1,5 @@
 /** What a node reads from its host that differs between runs: random numbers, the date and uids. */
-import { type Random, randomInteger } from '../../time/random.js'
+import { type Random, randomInteger } from '../../base/time/random.js'
 import { nextUid, type UidGenerator, uidGenerator } from '../../transport/incarnation.js'
 
 export interface NodeSources {

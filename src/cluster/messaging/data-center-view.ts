@@ -1,5 +1,5 @@
 /** Looks up the members of other data centres, for messaging. */
-import type { ClusterState, Member } from '../../core/model/model.js'
+import type { ClusterState, Member } from '../../membership/model/model.js'
 
 /** Returns a memoized view of the state in which `members` are those of `dataCenter`. */
 export function stateIn(dataCenter: string, state: () => ClusterState): () => ClusterState {

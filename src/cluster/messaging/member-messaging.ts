@@ -4,10 +4,10 @@
  * services which members are behind a relay or a stalled connection.
  */
 
-import type { Uid } from '../../core/model/address.js'
-import type { RemovedMember } from '../../core/model/data-centers.js'
-import type { ClusterEvent, ClusterState, Member } from '../../core/model/model.js'
-import { isSkeinError, type SkeinError } from '../../errors.js'
+import type { Uid } from '../../base/address.js'
+import type { RemovedMember } from '../../membership/model/data-centers.js'
+import type { ClusterEvent, ClusterState, Member } from '../../membership/model/model.js'
+import { isSkeinError, type SkeinError } from '../../base/errors.js'
 import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
 import type { Payload } from '../../messaging/bytes.js'
@@ -32,9 +32,9 @@ import {
 } from '../../messaging/routing/router-options.js'
 import { holdingTurn } from '../../messaging/turns/running-turn.js'
 import { holdSend } from '../../messaging/turns/turn-calls.js'
-import { silent } from '../../options/network.js'
-import type { Logger } from '../../options/types.js'
-import { Deadline } from '../../time/deadlines.js'
+import { silent } from '../../transport/network-options.js'
+import type { Logger } from '../../base/options/types.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { CallReport } from '../diagnostics/call-report.js'
 import type { SendToAllOptions } from '../options/method-options.js'
 import { membersFor, stateIn } from './data-center-view.js'

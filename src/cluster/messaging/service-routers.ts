@@ -5,7 +5,7 @@
  * Its calls share the member's credentials, options, interceptors, meter and events. It has no handlers, so a service
  * cannot reach those of the member.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { TopicTable } from '../../messaging/dispatch/topics.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import { StandaloneMessaging } from '../../messaging/instances/standalone-messaging.js'

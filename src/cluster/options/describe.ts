@@ -1,9 +1,9 @@
 /** Lists a member's effective options and the origin of each value. */
 
-import { formatAddress } from '../../core/model/address.js'
-import type { DetectionTargets } from '../../detectors/quality/configurator.js'
-import type { Secrets } from '../../options/network.js'
-import type { OptionOrigin } from '../../options/types.js'
+import { formatAddress } from '../../base/address.js'
+import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
+import type { Secrets } from '../../transport/network-options.js'
+import type { OptionOrigin } from '../../base/options/types.js'
 import { nativeAvailable } from '../../transport/native/load.js'
 import type { MemberOptions, ResolvedOptions } from './member-options.js'
 import { resolveOptions } from './resolve.js'

@@ -1,12 +1,12 @@
 /** The options of a member. `resolve.ts` validates them, and `rules.ts` has the cross-option rules. */
 
-import type { Address } from '../../core/model/address.js'
-import type { DowningStrategy } from '../../core/model/downing-strategy.js'
-import type { Metadata } from '../../core/model/model.js'
-import type { AggregationPolicy } from '../../core/model/settings.js'
-import type { DetectionTargets } from '../../detectors/quality/configurator.js'
+import type { Address } from '../../base/address.js'
+import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
+import type { Metadata } from '../../membership/model/model.js'
+import type { AggregationPolicy } from '../../membership/model/settings.js'
+import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from '../../messaging/options.js'
-import type { Secrets } from '../../options/network.js'
+import type { Secrets } from '../../transport/network-options.js'
 import type {
   AddressInput,
   AddressListInput,
@@ -14,7 +14,7 @@ import type {
   Resolved,
   SecretOption,
   TransportFactory,
-} from '../../options/types.js'
+} from '../../base/options/types.js'
 import type {
   CertificateOptions,
   DialOptions,

@@ -3,9 +3,9 @@
  * effects, so invalid options fail before anything starts. Defaults are checked against `rules.ts` too.
  */
 
-import { keepMajority } from '../../core/downing/strategies/keep-majority.js'
-import { CORE_LIMITS } from '../../core/model/limits.js'
-import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
+import { keepMajority } from '../../membership/downing/strategies/keep-majority.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
+import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
 import { readMessaging } from '../../messaging/check-options.js'
 import {
   abortSignal,
@@ -18,9 +18,9 @@ import {
   oneOf,
   orNever,
   text,
-} from '../../options/checks.js'
-import { DefaultLogger } from '../../options/default-logger.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+} from '../../base/options/checks.js'
+import { DefaultLogger } from '../../base/options/default-logger.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import {
   oneSecret,
   readAddresses,
@@ -28,9 +28,9 @@ import {
   readDial,
   readHeartbeat,
   readTransport,
-} from '../../options/network.js'
-import { namesOf, Reader } from '../../options/reader.js'
-import type { OptionOrigin } from '../../options/types.js'
+} from '../../transport/network-options.js'
+import { namesOf, Reader } from '../../base/options/reader.js'
+import type { OptionOrigin } from '../../base/options/types.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { deriveHeartbeat, readTargets, resolveDetection } from '../detection/targets.js'
 import { downingStrategy } from './check-downing.js'

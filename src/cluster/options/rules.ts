@@ -1,5 +1,5 @@
 /** Cross-option validation. Each rule names the option to change and explains the constraint. */
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import type { ResolvedOptions } from './member-options.js'
 
 interface Rule {

@@ -2,31 +2,31 @@
  * The public downing strategy factories. Each checks its options, then calls the core's factory.
  */
 
-import { downAll as downAllRule } from '../../core/downing/strategies/down-all.js'
+import { downAll as downAllRule } from '../../membership/downing/strategies/down-all.js'
 import {
   type KeepMajorityOptions,
   keepMajority as keepMajorityRule,
-} from '../../core/downing/strategies/keep-majority.js'
+} from '../../membership/downing/strategies/keep-majority.js'
 import {
   type KeepOldestOptions,
   keepOldest as keepOldestRule,
-} from '../../core/downing/strategies/keep-oldest.js'
+} from '../../membership/downing/strategies/keep-oldest.js'
 import {
   type KeepRefereeOptions,
   keepReferee as keepRefereeRule,
-} from '../../core/downing/strategies/keep-referee.js'
-import { manual as manualRule } from '../../core/downing/strategies/manual.js'
-import type { DowningOptions } from '../../core/downing/strategies/options.js'
+} from '../../membership/downing/strategies/keep-referee.js'
+import { manual as manualRule } from '../../membership/downing/strategies/manual.js'
+import type { DowningOptions } from '../../membership/downing/strategies/options.js'
 import {
   type StaticQuorumOptions,
   staticQuorum as staticQuorumRule,
-} from '../../core/downing/strategies/static-quorum.js'
+} from '../../membership/downing/strategies/static-quorum.js'
 import {
   type UnsafeAutoDownOptions,
   unsafeAutoDown as unsafeAutoDownRule,
-} from '../../core/downing/strategies/unsafe-auto-down.js'
-import type { DowningStrategy } from '../../core/model/downing-strategy.js'
-import { optionsCheck, refuseOptions } from '../../options/argument.js'
+} from '../../membership/downing/strategies/unsafe-auto-down.js'
+import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
+import { optionsCheck, refuseOptions } from '../../base/options/argument.js'
 import { withRecipe } from './strategy-recipes.js'
 
 /** The timing options common to strategies that wait for `stableAfterMs`. */

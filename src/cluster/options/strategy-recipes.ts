@@ -1,6 +1,6 @@
 /** Remembers the arguments of each built-in strategy, so that environment variables can change single ones. */
-import type { DowningStrategy } from '../../core/model/downing-strategy.js'
-import { processWide } from '../../platform/process-wide.js'
+import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
+import { processWide } from '../../base/platform/process-wide.js'
 
 type Recipe = Readonly<Record<string, unknown>>
 

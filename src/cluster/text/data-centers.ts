@@ -1,5 +1,5 @@
 /** Describes other data centres, for the log, `explain()` and the dashboard. */
-import type { DataCenter, DataCenterEvent } from '../../core/model/data-centers.js'
+import type { DataCenter, DataCenterEvent } from '../../membership/model/data-centers.js'
 
 export interface DataCenterFacts extends Pick<DataCenter, 'name' | 'reachability'> {
   /** The last known number of members. */

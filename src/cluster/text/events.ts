@@ -3,10 +3,10 @@
  * an operator needs to act.
  */
 
-import { type Address, formatAddress, type UniqueAddress } from '../../core/model/address.js'
-import type { DataCenterEvent } from '../../core/model/data-centers.js'
-import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../../core/model/model.js'
-import type { ZoneEvent } from '../../core/model/zones.js'
+import { type Address, formatAddress, type UniqueAddress } from '../../base/address.js'
+import type { DataCenterEvent } from '../../membership/model/data-centers.js'
+import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../../membership/model/model.js'
+import type { ZoneEvent } from '../../membership/model/zones.js'
 import { callEventText, type EventText, info, nodeText, warn } from '../../messaging/log/event-text.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { NOT_ADMITTED } from '../../transport/text/secrets.js'

@@ -1,6 +1,6 @@
 /** Writes the `why` sentences of `explain()`: what each fact means, and what an operator can do. */
-import type { Uid } from '../../core/model/address.js'
-import type { Blocker } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { Blocker } from '../../membership/model/model.js'
 import type {
   AdmissionFacts,
   BadLinkFacts,
@@ -11,7 +11,7 @@ import type {
   MemberFacts,
   PhaseFacts,
   QuarantineFacts,
-} from '../../core/view/explain.js'
+} from '../../membership/view/explain.js'
 import { durationText } from './duration.js'
 import { nodeText, quarantineCauseText } from './events.js'
 

@@ -1,5 +1,5 @@
 /** Describes `detection` targets, and what to change if they cannot be met. */
-import type { DetectionTargets } from '../../detectors/quality/configurator.js'
+import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
 
 export function targetsText(targets: DetectionTargets): string {
   return `detectWithinMs ${targets.detectWithinMs}, mistakesPerNodeDay ${targets.mistakesPerNodeDay}, bytesPerSecond ${targets.bytesPerSecond}`

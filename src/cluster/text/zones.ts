@@ -1,6 +1,6 @@
 /** Describes zones, for the log, `explain()` and the dashboard. */
-import type { Member } from '../../core/model/model.js'
-import { type Zone, type ZoneEvent, type ZonePair, zonesOf } from '../../core/model/zones.js'
+import type { Member } from '../../membership/model/model.js'
+import { type Zone, type ZoneEvent, type ZonePair, zonesOf } from '../../membership/model/zones.js'
 
 /** A sentence names this many zones and counts the rest. */
 const NAMES_MAX = 5

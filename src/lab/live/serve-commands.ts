@@ -1,5 +1,5 @@
 /** The child's side of `HostProcess`: executes commands from the parent and exits when the parent does. */
-import { errorText } from '../../errors.js'
+import { errorText } from '../../base/errors.js'
 import { type FailureKind, failureKindOf } from './live-failure.js'
 import type { ProcessWarning } from './repeated-warnings.js'
 

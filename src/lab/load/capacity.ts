@@ -2,7 +2,7 @@
 import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync } from 'node:fs'
 import { availableParallelism, freemem } from 'node:os'
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import { fittingFactor } from './dilation/factor.js'
 import type { Advice, ViewResult } from './result.js'
 

@@ -1,6 +1,6 @@
 /** Load scenarios for routine operation: joins, leaves, restarts, churn, traffic and idling. */
 
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import { LiveFailure } from '../live/live-failure.js'
 import type { LoadHost } from './load-cluster.js'
 import { allUp, type LoadTest } from './load-test.js'

@@ -2,7 +2,7 @@
  * Load scenarios that inject faults: crashes, process pauses, partitions and packet loss. The victims are the
  * processes that `layout.ts` reserves for a fault, because a signal affects all nodes of a process.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import { expiryMs } from '../../services/authority/protocol/timing.js'
 import { LiveFailure } from '../live/live-failure.js'
 import { victimsKey } from './layout.js'

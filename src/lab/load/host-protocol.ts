@@ -1,6 +1,6 @@
 /** The commands and replies between a load test and its node processes. Times use the coordinator's clock. */
-import type { Uid } from '../../core/model/address.js'
-import type { WorkCounters } from '../../core/work-counts.js'
+import type { Uid } from '../../base/address.js'
+import type { WorkCounters } from '../../membership/work-counts.js'
 import type { Expectation, Observed } from './observer.js'
 import type { NodeCpu, SustainedCpu } from './result.js'
 import type { NodeSetup, SetupFacts } from './setup/node-setup.js'

@@ -1,8 +1,8 @@
 /** Assigns nodes to processes and machines, and validates the scenarios, before anything starts. */
 
 import { availableParallelism } from 'node:os'
-import { SkeinError } from '../../errors.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { SkeinError } from '../../base/errors.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { shares } from '../live/shares.js'
 import { type Capacity, checkCapacity, processesForProgram, processesNeeded } from './capacity.js'
 import type { NamedScenario, Scenario } from './scenarios.js'

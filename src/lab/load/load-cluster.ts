@@ -4,8 +4,8 @@
  * in cluster time.
  */
 import { randomBytes } from 'node:crypto'
-import type { Uid } from '../../core/model/address.js'
-import { Deferred } from '../../time/deferred.js'
+import type { Uid } from '../../base/address.js'
+import { Deferred } from '../../base/time/deferred.js'
 import { LiveFailure } from '../live/live-failure.js'
 import { DEADLINE_GRACE_MS, Deadline } from './deadline.js'
 import type { ClusterTime, Elapsed } from './dilation/cluster-time.js'

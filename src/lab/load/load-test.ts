@@ -1,6 +1,6 @@
 /** Measures one scenario at a time on the cluster under test. */
 import { readFileSync } from 'node:fs'
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import { DEADLINE_GRACE_MS, LoadTimeout } from './deadline.js'
 import type { HostMeasurement, HostSpec, LoadCluster, LoadHost } from './load-cluster.js'
 import type { Environment } from './machines/environment.js'

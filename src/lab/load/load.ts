@@ -1,6 +1,6 @@
 /** Runs a load test plan: starts the cluster, runs each scenario and cleans up. */
 import { randomBytes } from 'node:crypto'
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import { LiveFailure } from '../live/live-failure.js'
 import { adviceFor } from './capacity.js'
 import { add, churn, leave, quiet, rollingRestart, start, traffic } from './changes.js'

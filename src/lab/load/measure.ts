@@ -1,5 +1,5 @@
 /** Aggregates the measurements of all processes into one scenario result. */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import { type LiveWorkPerNode, liveWorkPerNode, sumWork } from '../report/work-per-node.js'
 import { busiestOf } from './dilation/cpu-accounts.js'
 import { heaviestOf } from './dilation/saturation.js'

@@ -6,9 +6,9 @@
  */
 
 import type { ShellEvent } from '../../cluster/events/events.js'
-import type { Uid } from '../../core/model/address.js'
-import { half, mix } from '../../core/model/hash.js'
-import type { Member } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import { half, mix } from '../../base/hash.js'
+import type { Member } from '../../membership/model/model.js'
 
 /** Summarises a view. Digests do not depend on the order of changes. */
 export interface ViewSize {

@@ -2,7 +2,7 @@
  * Gives the victim processes of a scenario such as `crash:1@worker` nodes with that role. A node's roles follow
  * from its index, so the test chooses the indexes of each process accordingly.
  */
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import type { ProcessPlan } from './layout.js'
 import type { NamedScenario } from './scenarios.js'
 

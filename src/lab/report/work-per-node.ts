@@ -1,5 +1,5 @@
 /** Turns the work counters of many nodes into the means that `skein load` and `skein simulate` report. */
-import { type WorkCounters, WorkCounts } from '../../core/work-counts.js'
+import { type WorkCounters, WorkCounts } from '../../membership/work-counts.js'
 
 /** Means per node. `WorkCounts` defines what is counted. */
 export interface WorkPerNode extends Readonly<Omit<WorkCounts, 'countStep' | 'counters'>> {

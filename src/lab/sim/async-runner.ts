@@ -2,7 +2,7 @@
  * Runs the virtual clock for code that uses promises. After an event that called `notePromises`, it drains
  * the microtasks before it runs the next event.
  */
-import type { VirtualClock } from '../../time/virtual-clock.js'
+import type { VirtualClock } from '../../base/time/virtual-clock.js'
 
 export class AsyncRunner {
   private needsMicrotaskDrain = false

@@ -1,5 +1,5 @@
 /** A rolling deploy: restarts the nodes of a fault one after another, as an orchestrator would. */
-import { sameAddress } from '../../core/model/address.js'
+import { sameAddress } from '../../base/address.js'
 import type { SimulatedFleet } from './fleet.js'
 import type { Fault } from './plan/plan.js'
 import type { SimNode, Simulation } from './simulation.js'

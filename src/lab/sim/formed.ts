@@ -5,16 +5,16 @@
  * links.
  */
 
-import { manual } from '../../core/downing/strategies/manual.js'
-import type { Machine } from '../../core/machine.js'
-import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../core/model/address.js'
-import type { Effect, Input } from '../../core/model/machine-io.js'
-import type { Message } from '../../core/model/messages.js'
-import type { Delta, Digest } from '../../core/model/model.js'
-import { PACE } from '../../core/model/pacing.js'
-import { SIZE_THRESHOLDS } from '../../core/model/size-thresholds.js'
-import { VotingMembers } from '../../core/quorum/voting-members.js'
-import { ReplicatedState } from '../../core/state/replicated-state.js'
+import { manual } from '../../membership/downing/strategies/manual.js'
+import type { Machine } from '../../membership/machine.js'
+import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../base/address.js'
+import type { Effect, Input } from '../../membership/model/machine-io.js'
+import type { Message } from '../../membership/model/messages.js'
+import type { Delta, Digest } from '../../membership/model/model.js'
+import { PACE } from '../../membership/model/pacing.js'
+import { SIZE_THRESHOLDS } from '../../membership/model/size-thresholds.js'
+import { VotingMembers } from '../../membership/quorum/voting-members.js'
+import { ReplicatedState } from '../../membership/state/replicated-state.js'
 
 export interface Actor {
   readonly self: UniqueAddress

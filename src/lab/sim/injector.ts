@@ -2,7 +2,7 @@
  * Injects the faults of a plan, and tracks which directed links are faulty. `plan/plan.ts` defines the fault
  * kinds. The injector also records why a fault did less than the plan says, for `skipped`.
  */
-import type { ClusterEvent } from '../../core/model/model.js'
+import type { ClusterEvent } from '../../membership/model/model.js'
 import { Deploy } from './deploy.js'
 import { processFaultWarning } from './fault-warnings.js'
 import { type Ending, SimulatedFleet } from './fleet.js'

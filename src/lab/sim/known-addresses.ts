@@ -3,7 +3,7 @@
  * join or come up. Two groups that know no address of each other cannot merge, so the rules do not require
  * it.
  */
-import { type Address, formatAddress } from '../../core/model/address.js'
+import { type Address, formatAddress } from '../../base/address.js'
 import { membersOf } from './rules/lifecycle.js'
 import type { Rule, Step } from './rules/rule.js'
 import type { SimNode } from './sim-node.js'

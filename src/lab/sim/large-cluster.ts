@@ -2,9 +2,9 @@
  * Simulates a cluster of thousands of nodes. To save time and memory, messages are not encoded, nodes share
  * their entries, and no rule is checked.
  */
-import type { Uid } from '../../core/model/address.js'
-import type { ClusterEvent } from '../../core/model/model.js'
-import type { WorkCounters } from '../../core/work-counts.js'
+import type { Uid } from '../../base/address.js'
+import type { ClusterEvent } from '../../membership/model/model.js'
+import type { WorkCounters } from '../../membership/work-counts.js'
 import { type WorkPerNode, workBetween, workPerNode } from '../report/work-per-node.js'
 import { type SimNode, Simulation } from './simulation.js'
 

@@ -2,7 +2,7 @@
  * The monotonic clock of one simulated host. It drifts against simulation time, and can jump ahead as after a
  * suspend.
  */
-import type { Clock, Timer } from '../../time/virtual-clock.js'
+import type { Clock, Timer } from '../../base/time/virtual-clock.js'
 
 class NodeTimer implements Timer {
   /** The underlying timer, in simulation time. */

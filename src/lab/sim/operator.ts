@@ -2,7 +2,7 @@
  * A simulated operator for `manual()`. It polls each node, and downs the members that have been unreachable
  * there for 15 s. It has no access to the ground truth.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { SimNode, Simulation } from './simulation.js'
 
 const POLL_MS = 5000

@@ -3,7 +3,7 @@
  * the time, and a copy of each entry per node most of the memory.
  */
 import type { MessageCodec } from '../../cluster/lifecycle/driver.js'
-import type { Message } from '../../core/model/messages.js'
+import type { Message } from '../../membership/model/messages.js'
 
 const NUMBER_BYTES = 4
 

@@ -1,11 +1,11 @@
 /** Runs a plan under all rules: injects its faults, heals them, and requires the cluster to converge. */
 
 import { changesLastMembers } from '../../cluster/founding/last-members.js'
-import { strategyOf } from '../../core/downing/by-name.js'
-import { formatAddress, type Uid } from '../../core/model/address.js'
-import type { DowningStrategy } from '../../core/model/downing-strategy.js'
-import { MACHINE_DEFAULTS } from '../../core/model/settings.js'
-import type { WorkCounters } from '../../core/work-counts.js'
+import { strategyOf } from '../../membership/downing/by-name.js'
+import { formatAddress, type Uid } from '../../base/address.js'
+import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
+import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
+import type { WorkCounters } from '../../membership/work-counts.js'
 import { Injector } from './injector.js'
 import { Operator } from './operator.js'
 import { type Fault, hasDisk, type Plan, type PlanSettings } from './plan/plan.js'

@@ -2,7 +2,7 @@
  * The ground truth about connectivity, against which rules compare what nodes report. If a fault allows
  * several correct views, the standing is `unclear`, and rules assert nothing.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { LinkFault } from './link-faults.js'
 import type { SimNode, Simulation } from './simulation.js'
 

@@ -1,10 +1,10 @@
 /** The production machine, extended to show each step to a watcher. */
-import { Machine } from '../../core/machine.js'
-import type { Uid } from '../../core/model/address.js'
-import type { Effect, Input } from '../../core/model/machine-io.js'
-import type { ClusterState, RowStatus } from '../../core/model/model.js'
-import type { MachineSettings } from '../../core/model/settings.js'
-import { type StepRules, stepRulesOf } from '../../core/quorum/step-rules.js'
+import { Machine } from '../../membership/machine.js'
+import type { Uid } from '../../base/address.js'
+import type { Effect, Input } from '../../membership/model/machine-io.js'
+import type { ClusterState, RowStatus } from '../../membership/model/model.js'
+import type { MachineSettings } from '../../membership/model/settings.js'
+import { type StepRules, stepRulesOf } from '../../membership/quorum/step-rules.js'
 
 type Verdicts = ReadonlyMap<Uid, RowStatus>
 

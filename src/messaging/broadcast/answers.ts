@@ -1,5 +1,5 @@
 /** The option and result types of `requestAll`. */
-import type { Member } from '../../core/model/model.js'
+import type { Member } from '../../membership/model/model.js'
 import type { MessageHeaders } from '../headers.js'
 import type { ParentContext } from '../types.js'
 

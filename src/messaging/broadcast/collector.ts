@@ -2,10 +2,10 @@
  * Collects the results of one `requestAll`. Each selected member yields one `Answer` or `Silence`, unless the
  * call is canceled or this node closes first.
  */
-import type { Uid } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
-import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../errors.js'
-import { forgetAbort, whenAborted } from '../../options/signals.js'
+import type { Uid } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
+import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../base/errors.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { abortedError, about, peerText, UnsentError, unreachableError } from '../failures.js'
 import type { Answer, Answers, Silence, SilenceReason } from './answers.js'
 

@@ -2,8 +2,8 @@
  * The delegate's side of `requestAll`. It forwards a request to a group of members and buffers their replies
  * until the caller fetches them, which gives the caller flow control.
  */
-import type { Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
 import { RequestDeclined } from '../failures.js'
 import type { PeerLink } from '../peers/peer-link.js'

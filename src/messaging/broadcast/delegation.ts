@@ -6,11 +6,11 @@
  * If a delegate fails or stays silent, another is tried in parallel. Members that no delegate reaches get a
  * direct request.
  */
-import type { Uid } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
-import { isSkeinError } from '../../errors.js'
-import { Deadline } from '../../time/deadlines.js'
-import { queueMicrotask } from '../../time/unfaked.js'
+import type { Uid } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
+import { isSkeinError } from '../../base/errors.js'
+import { Deadline } from '../../base/time/deadlines.js'
+import { queueMicrotask } from '../../base/time/unfaked.js'
 import { QUESTION_FIELDS } from '../../wire/previous-release.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
 import { abortedError, about, isRefusal, remoteFailure, timeoutError } from '../failures.js'

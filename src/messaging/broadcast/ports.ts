@@ -1,6 +1,6 @@
 /** The dependencies and member lookups shared by the caller, delegate and responder of `requestAll`. */
-import type { Uid } from '../../core/model/address.js'
-import type { ClusterState, Member } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { ClusterState, Member } from '../../membership/model/model.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { PeerLink } from '../peers/peer-link.js'
 

@@ -1,6 +1,6 @@
 /** The wire format of delegated `requestAll`: a length-prefixed JSON head, then the payload. */
 
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { FailureCode } from '../../wire/data-frame.js'
 import * as json from '../../wire/json.js'
 import { failureBody, readFailure } from '../failures.js'

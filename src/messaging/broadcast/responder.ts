@@ -3,8 +3,8 @@
  * by another path. Requests and replies are therefore cached, so that the handler runs at most once.
  */
 
-import type { Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import { bytesFor, isThenable, type Payload } from '../bytes.js'
 import { RESERVED_TOPICS } from '../dispatch/topics.js'

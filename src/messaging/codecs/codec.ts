@@ -1,5 +1,5 @@
 /** The `Codec` interface, which converts between values and bytes, and its errors. */
-import { brandClass, SkeinError } from '../../errors.js'
+import { brandClass, SkeinError } from '../../base/errors.js'
 import type { BorrowedBytes } from '../types.js'
 
 export interface Codec<T> {

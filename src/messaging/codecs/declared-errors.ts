@@ -2,10 +2,10 @@
  * The option `errors` of `message()`. Both ends apply one rule: an error is declared if the message type lists its
  * `code`, and its `details` pass the schema of that code. So it does not matter who has created the error.
  */
-import { isSkeinError, type RemoteCause, type SkeinErrorOf } from '../../errors.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { processWide } from '../../platform/process-wide.js'
-import { stackless } from '../../platform/stackless.js'
+import { isSkeinError, type RemoteCause, type SkeinErrorOf } from '../../base/errors.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { processWide } from '../../base/platform/process-wide.js'
+import { stackless } from '../../base/platform/stackless.js'
 import { textOf } from '../failures.js'
 import { InvalidMessageError, type MessageIssue } from '../invalid-message.js'
 import { MESSAGING_LIMITS } from '../limits.js'

@@ -1,9 +1,9 @@
 /** A FlatBuffers codec that uses the code generated from the application's schema. */
 
 import { Builder, ByteBuffer, type Offset } from 'flatbuffers'
-import { optionsCheck } from '../../options/argument.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { requireAnswer, synchronous } from '../../options/predicate.js'
+import { optionsCheck } from '../../base/options/argument.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { requireAnswer, synchronous } from '../../base/options/predicate.js'
 import type { Codec } from './codec.js'
 
 export interface FlatbuffersCodecOptions<T> {

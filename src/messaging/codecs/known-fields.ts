@@ -5,7 +5,7 @@
  * sender therefore keeps its own values. It removes a field if the result lacks that field, and if the schema has
  * the same result without it. A field that a transform renames fails the second test, and stays.
  */
-import { andThen, type NowOrLater } from '../../platform/now-or-later.js'
+import { andThen, type NowOrLater } from '../../base/platform/now-or-later.js'
 import type { MessageIssue } from '../invalid-message.js'
 import { differences, isJsonPart, mayHideData, prune, WATCHED, watchReads } from './field-walks.js'
 

@@ -1,6 +1,6 @@
 /** The `StartOrder` of each sender to one handler. The limits of running handlers bound what waits here. */
-import type { Uid } from '../../core/model/address.js'
-import { forgetAbort, whenAborted } from '../../options/signals.js'
+import type { Uid } from '../../base/address.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { expectsResponse } from '../message-context.js'
 import type { MessageContext } from '../types.js'
 import { StartOrder } from './start-order.js'

@@ -1,6 +1,6 @@
 /** The option `stream` of `message()`, and the errors that explain its use. */
-import { SkeinError } from '../../errors.js'
-import { InvalidOptionError, redacted } from '../../options/invalid-option.js'
+import { SkeinError } from '../../base/errors.js'
+import { InvalidOptionError, redacted } from '../../base/options/invalid-option.js'
 
 /** `server`: one request and many responses. `bidi`: many values in both directions. */
 export type StreamKind = 'server' | 'bidi'

@@ -1,7 +1,7 @@
 /** Streams of `message()` values: the opener sends inputs, and the handler yields outputs. */
 
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { andThen } from '../../platform/now-or-later.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { andThen } from '../../base/platform/now-or-later.js'
 import type { Payload } from '../bytes.js'
 import { isSource, responsesOf } from '../dispatch/results.js'
 import type { LazySource } from '../dispatch/sources.js'

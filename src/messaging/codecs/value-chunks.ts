@@ -2,7 +2,7 @@
  * Turns a source of values into a source of chunks, one for each value. It behaves like a generator around a
  * `for await` loop, but `return()` reaches the source at once. Speed: a generator would cost several promises per value.
  */
-import type { NowOrLater } from '../../platform/now-or-later.js'
+import type { NowOrLater } from '../../base/platform/now-or-later.js'
 import { isThenable, type Payload } from '../bytes.js'
 import { isUnsent, unsentResult } from '../dispatch/results.js'
 import { DONE, type LazySource, type OpenSource, SourceOnDemand } from '../dispatch/sources.js'

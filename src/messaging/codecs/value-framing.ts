@@ -2,7 +2,7 @@
  * Checks and finds the values of a byte stream, each of which follows its length. A length above the node's
  * `messageBytesMax` fails the stream before any memory is allocated for it.
  */
-import { utf8BytesMax } from '../../platform/utf8.js'
+import { utf8BytesMax } from '../../base/platform/utf8.js'
 import type { Payload } from '../bytes.js'
 import { LENGTH_BYTES } from '../streams/value-writing.js'
 import { CodecError } from './codec.js'

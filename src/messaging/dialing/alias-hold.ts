@@ -2,9 +2,9 @@
  * Keeps messages in order across the names of one process. Only a dial shows where a new name leads. If that name may
  * be an alias of another peer, and both get messages of one topic, their calls wait here for the dial, in one queue.
  */
-import { type Address, isDialable, sameAddress } from '../../core/model/address.js'
-import { isLoopback } from '../../options/checks.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, isDialable, sameAddress } from '../../base/address.js'
+import { isLoopback } from '../../base/options/checks.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { DATA_OVERHEAD_BYTES, DataKind } from '../../wire/data-frame.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { CallHold } from '../peers/frame-writer.js'

@@ -2,8 +2,8 @@
  * Keeps a response behind the calls that its handler has made to the caller's advertised address. Those calls wait for
  * a dial, because only that shows whose address it is. The response would overtake them on the caller's own lane.
  */
-import { type Address, addressKey } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, addressKey } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { InboundPeers } from './inbound-peers.js'
 import { DIAL_LIMITS } from './limits.js'

@@ -7,8 +7,8 @@
  * the link. For liveness, the caller therefore probes its open lanes while a response is late, and dials the large
  * lane as a precaution.
  */
-import { type Address, isDialable, type Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, isDialable, type Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import type {
   DataLane,

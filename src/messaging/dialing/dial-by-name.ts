@@ -23,9 +23,9 @@ import {
   placeholderUid,
   sameAddress,
   type Uid,
-} from '../../core/model/address.js'
-import { needsAction } from '../../options/default-logger.js'
-import type { Logger } from '../../options/types.js'
+} from '../../base/address.js'
+import { needsAction } from '../../base/options/default-logger.js'
+import type { Logger } from '../../base/options/types.js'
 import type { DialFault } from '../../transport/data/association.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import type { PeerHello, Transport, TransportEvent } from '../../transport/transport.js'

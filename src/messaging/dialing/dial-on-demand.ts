@@ -6,7 +6,7 @@
  * - A peer with nothing queued is not redialed.
  * - Messages queued for an address during an outage go to the incarnation that is eventually found there.
  */
-import { type Address, addressKey, isDialable, sameAddress, type Uid } from '../../core/model/address.js'
+import { type Address, addressKey, isDialable, sameAddress, type Uid } from '../../base/address.js'
 import type { PeerHello, Transport, TransportEvent } from '../../transport/transport.js'
 import { reportedTopic } from '../dispatch/dead-letters.js'
 import type { MessagingEndpoint } from '../endpoint.js'

@@ -2,7 +2,7 @@
  * Reads one outcome per failed link dial from the transport's events. The transport reports a failed handshake
  * twice: first its cause, and then `gated`. This is the only place that pairs the two.
  */
-import { type Address, parseAddress, sameAddress } from '../../core/model/address.js'
+import { type Address, parseAddress, sameAddress } from '../../base/address.js'
 import type { DialFault } from '../../transport/data/association.js'
 import type { TransportEvent } from '../../transport/transport.js'
 import { faultOf, HUNG_UP, type Rejection, SLOW } from './dial-faults.js'

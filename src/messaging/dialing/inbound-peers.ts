@@ -15,8 +15,8 @@ import {
   placeholderUid,
   sameAddress,
   type Uid,
-} from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+} from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { DialOptions, PeerHello, Transport, TransportEvent } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { DIAL_LIMITS } from './limits.js'

@@ -9,7 +9,7 @@ import {
   isDialable,
   placeholderAddress,
   sameAddress,
-} from '../../core/model/address.js'
+} from '../../base/address.js'
 import type { Association } from '../../transport/data/association.js'
 import type { Topic } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'

@@ -8,7 +8,7 @@
  * | `refused`                  | the backoff            | `refusedRetryMaxMs`            |
  * | `spread`                   | the backoff            | `backoffWatchedMaxMs`, at once |
  */
-import { backoffMs } from '../../time/delays.js'
+import { backoffMs } from '../../base/time/delays.js'
 import type { DialOptions } from '../../transport/transport.js'
 import type { FailedDial, FailureKind } from './dial-outcomes.js'
 import { DIAL_LIMITS } from './limits.js'

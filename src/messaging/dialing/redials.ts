@@ -3,8 +3,8 @@
  * for an address. After a failed dial, this class withdraws its request from the transport, and repeats it when the
  * address's `RedialSchedule` says so. The transport then redials by itself only for a watch, or when a link breaks.
  */
-import { type Address, addressKey, type Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, addressKey, type Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import type { DialOptions, Transport, TransportEvent } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'

@@ -1,5 +1,5 @@
 /** Connects the dialling parts of a standalone transport, and passes each transport event through them in order. */
-import type { Logger } from '../../options/types.js'
+import type { Logger } from '../../base/options/types.js'
 import type { LaneDialler } from '../../transport/data/data-plane.js'
 import type { DialOptions, Transport, TransportEvent } from '../../transport/transport.js'
 import type { LiveEndpoint } from '../live-endpoint.js'

@@ -2,7 +2,7 @@
  * Tells a sender's routers that a one-way message has found no handler. They then query until there is one, so
  * that no message is spent on a probe.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { Lane } from '../../transport/data/lane.js'
 import type { DataLane } from '../../transport/transport.js'
 import { DataKind } from '../../wire/data-frame.js'

@@ -4,12 +4,12 @@
  */
 
 import type { X509Certificate } from 'node:crypto'
-import { SkeinError } from '../../errors.js'
-import { callable } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { inOwnContext } from '../../platform/async-context.js'
-import { whenDone } from '../../platform/now-or-later.js'
-import { processWide } from '../../platform/process-wide.js'
+import { SkeinError } from '../../base/errors.js'
+import { callable } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { inOwnContext } from '../../base/platform/async-context.js'
+import { whenDone } from '../../base/platform/now-or-later.js'
+import { processWide } from '../../base/platform/process-wide.js'
 import { isBytes, isThenable, type Payload } from '../bytes.js'
 import { certificateOf } from '../caller-certificate.js'
 import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'

@@ -1,5 +1,5 @@
 /** Decides whether a handler gets a copy of its bytes, or a view into the receive buffer. */
-import { isReused, isShared, receiveBuffer, retire, share } from '../../platform/shared-buffers.js'
+import { isReused, isShared, receiveBuffer, retire, share } from '../../base/platform/shared-buffers.js'
 import { isBytes, isThenable } from '../bytes.js'
 import { Slab } from '../memory/slab.js'
 import type { BorrowedBytes, Handler } from '../types.js'

@@ -1,6 +1,6 @@
 /** The rules that keep a call from ending well without the result of its handler. */
 import { types } from 'node:util'
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import { isBytes, isThenable } from '../bytes.js'
 import { DONE, type Source, SourceOnDemand } from './sources.js'
 

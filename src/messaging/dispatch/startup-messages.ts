@@ -2,9 +2,9 @@
  * Keeps the one-way messages that find no handler in a node's first seconds. Their senders have queued them during
  * a restart, and the application may still be connecting to its database.
  */
-import { inCleanContext } from '../../platform/async-context.js'
-import { whenDone } from '../../platform/now-or-later.js'
-import { OneTimer, type ShellClock } from '../../time/clock.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import { whenDone } from '../../base/platform/now-or-later.js'
+import { OneTimer, type ShellClock } from '../../base/time/clock.js'
 import { RequestDeclined } from '../failures.js'
 import type { FlowControl } from '../flow/flow-control.js'
 import type { RunningWork } from '../flow/running-work.js'

@@ -2,7 +2,7 @@
  * Keeps a stream handler in the async context of its interceptors. A generator runs in the context of its
  * consumer, which is outside every `AsyncLocalStorage.run` that was around its creation.
  */
-import { currentContext, type SavedContext } from '../../platform/async-context.js'
+import { currentContext, type SavedContext } from '../../base/platform/async-context.js'
 import { isThenable } from '../bytes.js'
 
 /** The results that already have a context. The innermost one contains the stores of the others. */

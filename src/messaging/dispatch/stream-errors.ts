@@ -1,5 +1,5 @@
 /** Recognizes the declared errors of a stream, which its handler or an interceptor may throw at any step. */
-import { whenDone } from '../../platform/now-or-later.js'
+import { whenDone } from '../../base/platform/now-or-later.js'
 import { iteratorOf } from './sources.js'
 
 /** Runs a stream handler or interceptor, and converts each error of it or of its iterable with `declare`. */

@@ -1,8 +1,8 @@
 /** The event listeners of a member, a client or a transport. A listener that throws does not stop the others. */
-import { callable } from '../../options/checks.js'
-import { refuseUnknownEvent, refuseUnknownListener } from '../../options/spelling.js'
-import { inCleanContext } from '../../platform/async-context.js'
-import { throwLater } from '../../time/unfaked.js'
+import { callable } from '../../base/options/checks.js'
+import { refuseUnknownEvent, refuseUnknownListener } from '../../base/options/spelling.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import { throwLater } from '../../base/time/unfaked.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../registration.js'
 import type { PendingWaits, WaitOptions } from './pending-waits.js'
 

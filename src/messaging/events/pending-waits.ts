@@ -1,10 +1,10 @@
 /** The promises of `once` and `until`, with timeouts, abort signals and rejection when the node ends. */
 
-import { SkeinError } from '../../errors.js'
-import { abortSignal } from '../../options/checks.js'
-import { Reader } from '../../options/reader.js'
-import { forgetAbort, whenAborted } from '../../options/signals.js'
-import type { ShellClock } from '../../time/clock.js'
+import { SkeinError } from '../../base/errors.js'
+import { abortSignal } from '../../base/options/checks.js'
+import { Reader } from '../../base/options/reader.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { callTimeout } from '../check-options.js'
 
 export interface WaitOptions {

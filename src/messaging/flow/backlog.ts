@@ -5,9 +5,9 @@
  * backlog.
  */
 
-import { inCleanContext } from '../../platform/async-context.js'
-import type { EventLoop, ShellClock } from '../../time/clock.js'
-import { afterMicrotasks } from '../../time/microtasks.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import type { EventLoop, ShellClock } from '../../base/time/clock.js'
+import { afterMicrotasks } from '../../base/time/microtasks.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { LoadShedder, type QueuedWork } from './load-shedder.js'
 

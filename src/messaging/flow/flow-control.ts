@@ -2,8 +2,8 @@
  * The back-pressure of one node's handler queues and `for await` loops. Their messages leave the lane at once, so
  * that they delay no others. Senders instead ask how far behind each queue is (`peers/peer-flows.ts`).
  */
-import type { Uid } from '../../core/model/address.js'
-import type { Deadline } from '../../time/deadlines.js'
+import type { Uid } from '../../base/address.js'
+import type { Deadline } from '../../base/time/deadlines.js'
 import type { DeadLetter, MessageContext, Sender } from '../types.js'
 import type { Backlog } from './backlog.js'
 import { type Amount, type FlowReport, groupKey, isPooled } from './frames.js'

@@ -1,7 +1,7 @@
 /** The options that handlers and subscribers share, and their validation. */
-import { abortSignal, integer } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { namesOf, Reader } from '../../options/reader.js'
+import { abortSignal, integer } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { namesOf, Reader } from '../../base/options/reader.js'
 import type { ListenOptions } from '../registration.js'
 import { FLOW_LIMITS } from './limits.js'
 import type { Retry } from './session-retry.js'

@@ -1,7 +1,7 @@
 /** Implements the option `concurrency`: one handler's own queue, whose calls start in the order of arrival. */
-import { bindContext, inCleanContext } from '../../platform/async-context.js'
-import { isShared } from '../../platform/shared-buffers.js'
-import { Deadline } from '../../time/deadlines.js'
+import { bindContext, inCleanContext } from '../../base/platform/async-context.js'
+import { isShared } from '../../base/platform/shared-buffers.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { isBytes, isThenable } from '../bytes.js'
 import { isGivenUp, RequestDeclined, RequestExpired, RequestShed } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'

@@ -1,5 +1,5 @@
 /** Counts the unfinished one-way messages of one handler queue or `for await` loop, by sender. */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { Amount } from './frames.js'
 import { FLOW_LIMITS } from './limits.js'
 

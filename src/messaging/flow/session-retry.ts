@@ -2,7 +2,7 @@
  * Carries a handler's `retry` option to the session whose message has failed. The key is `context.session`, which
  * is the same object in all attempts, so the handler's error passes the interceptors unchanged.
  */
-import { whenDone } from '../../platform/now-or-later.js'
+import { whenDone } from '../../base/platform/now-or-later.js'
 import type { Handler, SessionPlace } from '../types.js'
 import { FLOW_LIMITS } from './limits.js'
 

@@ -4,7 +4,7 @@
  * earlier batches took.
  */
 
-import { afterMicrotasks } from '../../time/microtasks.js'
+import { afterMicrotasks } from '../../base/time/microtasks.js'
 import type { Backlog } from '../flow/backlog.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 

@@ -7,8 +7,8 @@
  * pauses only if the queue exceeds a memory limit.
  */
 
-import { isShared } from '../../platform/shared-buffers.js'
-import { Deadline } from '../../time/deadlines.js'
+import { isShared } from '../../base/platform/shared-buffers.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
 import type { Frame, Lane, RunReceiver } from '../../transport/data/lane.js'
 import { EVENT_READ, EVENT_TIMED_HANDLERS, SPLIT_READ } from '../../transport/data/stage.js'

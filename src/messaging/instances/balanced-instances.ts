@@ -7,8 +7,8 @@
  * 3. A candidate is dropped when it stops or falls silent, or when chance no longer explains its absence from samples.
  * 4. The samples also show the *weights* of the connected instances.
  */
-import { type Address, sameAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
-import { backoffMs } from '../../time/delays.js'
+import { type Address, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import { backoffMs } from '../../base/time/delays.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { Census } from './census.js'
 import type { Instance } from './instance.js'

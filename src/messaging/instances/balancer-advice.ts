@@ -1,6 +1,6 @@
 /** Tells a caller without a router what to do when the process behind a possibly balanced address goes away. */
-import { type Address, formatAddress, sameAddress } from '../../core/model/address.js'
-import type { SkeinError } from '../../errors.js'
+import { type Address, formatAddress, sameAddress } from '../../base/address.js'
+import type { SkeinError } from '../../base/errors.js'
 import type { TransportEvent } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { Link } from '../ports.js'

@@ -2,7 +2,7 @@
  * Draws conclusions from the samples of a balanced address. It assumes that the balancer chooses at random among
  * the incarnations that have answered so far. A balancer that takes turns only makes the conclusions safer.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import { INSTANCE_LIMITS, SAMPLE_LIMITS } from './limits.js'
 
 export class Census {

@@ -6,12 +6,12 @@ import {
   compareAddress,
   formatAddress,
   type Uid,
-} from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
+} from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
 import { notesOf } from '../../discovery/endpoint-notes.js'
-import { isSkeinError, SkeinError } from '../../errors.js'
-import type { Logger } from '../../options/types.js'
-import { Deadline } from '../../time/deadlines.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
+import type { Logger } from '../../base/options/types.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { about } from '../failures.js'
 import { HeldCalls } from '../routing/held-calls.js'

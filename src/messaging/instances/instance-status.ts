@@ -1,5 +1,5 @@
 /** The state of a router's instance, as logs and metrics show it. */
-import { formatAddress } from '../../core/model/address.js'
+import { formatAddress } from '../../base/address.js'
 import type { Incarnation, Instance } from './instance.js'
 
 export const INSTANCE_STATES = [

@@ -3,9 +3,9 @@
  * it dialled until a handshake names its *incarnation*, and then watches that incarnation's heartbeats. When the
  * incarnation is gone, the dials start again.
  */
-import { type Address, addressKey, sameAddress, type Uid } from '../../core/model/address.js'
-import { isSkeinError } from '../../errors.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, addressKey, sameAddress, type Uid } from '../../base/address.js'
+import { isSkeinError } from '../../base/errors.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { DialOptions, Transport, TransportEvent } from '../../transport/transport.js'
 import type { ByNameDialer } from '../dialing/dial-by-name.js'
 import type { FailedDial } from '../dialing/dial-outcomes.js'

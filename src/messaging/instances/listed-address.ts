@@ -7,10 +7,10 @@
  * - While the process at the address shuts down and the router has no other, it looks for a successor there.
  */
 import { isIP } from 'node:net'
-import { type Address, addressKey, sameAddress, type Uid } from '../../core/model/address.js'
+import { type Address, addressKey, sameAddress, type Uid } from '../../base/address.js'
 import { systemLookup } from '../../discovery/system-lookup.js'
-import { inCleanContext } from '../../platform/async-context.js'
-import { Deadline } from '../../time/deadlines.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { BalancedInstances, type BalancedPorts } from './balanced-instances.js'
 import type { Incarnation, Instance } from './instance.js'
 import { SAMPLE_LIMITS } from './limits.js'

@@ -2,14 +2,14 @@
  * Follows the addresses of a discovery, with one lookup at a time. A lookup that fails or hangs leaves the last
  * good list in use: heartbeats show which of those instances still exist.
  */
-import type { Address } from '../../core/model/address.js'
+import type { Address } from '../../base/address.js'
 import { readContactPoint } from '../../discovery/contact-points.js'
 import { type ContactPoint, type Discovery, DiscoveryError } from '../../discovery/discovery.js'
 import { notesOf, terminatingOf, withNotes } from '../../discovery/endpoint-notes.js'
 import { NoAddressError } from '../../discovery/system-lookup.js'
-import { inCleanContext } from '../../platform/async-context.js'
-import { Deadline } from '../../time/deadlines.js'
-import { backoffMs } from '../../time/delays.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import { Deadline } from '../../base/time/deadlines.js'
+import { backoffMs } from '../../base/time/delays.js'
 import { textOf } from '../failures.js'
 import { INSTANCE_LIMITS as LIMITS } from './limits.js'
 

@@ -1,5 +1,5 @@
 /** Runs the samples of a transport. A *sample* is a handshake that only shows which process answers at an address. */
-import { type Address, NO_UID, type UniqueAddress } from '../../core/model/address.js'
+import { type Address, NO_UID, type UniqueAddress } from '../../base/address.js'
 import type { Transport, TransportEvent } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 

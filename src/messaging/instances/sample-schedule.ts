@@ -3,7 +3,7 @@
  * searches, single samples follow each other slowly. Slow handshakes stretch both, which relieves a busy service,
  * unless the router has no instance.
  */
-import { Deadline } from '../../time/deadlines.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { SAMPLE_LIMITS as LIMITS } from './limits.js'
 

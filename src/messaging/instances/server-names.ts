@@ -5,8 +5,8 @@
  * A probe checks each name that the link's own dial has not: it completes a handshake, and leaves the link alone.
  * The transport checks one name per address, so the probes of an incarnation run one at a time.
  */
-import { type Address, addressKey, type Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, addressKey, type Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { Transport } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { Incarnation, Instance } from './instance.js'

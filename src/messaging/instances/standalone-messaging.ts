@@ -1,5 +1,5 @@
 /** The endpoint, dials and routers over one standalone transport. It passes each transport event through them. */
-import type { Logger } from '../../options/types.js'
+import type { Logger } from '../../base/options/types.js'
 import type { LaneDialler } from '../../transport/data/data-plane.js'
 import type { DialOptions, Transport, TransportEvent } from '../../transport/transport.js'
 import { StandaloneDials } from '../dialing/standalone-dials.js'

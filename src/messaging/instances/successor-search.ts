@@ -1,6 +1,6 @@
 /** Samples the address of an instance that shuts down, because a proxy may already lead to its successor. */
-import type { Address } from '../../core/model/address.js'
-import { backoffMs } from '../../time/delays.js'
+import type { Address } from '../../base/address.js'
+import { backoffMs } from '../../base/time/delays.js'
 import type { BalancedPorts } from './balanced-instances.js'
 import type { Incarnation } from './instance.js'
 import { SAMPLE_LIMITS as LIMITS } from './limits.js'

@@ -1,8 +1,8 @@
 /** The routers of a transport without a cluster. They are a cluster's routers, over instances instead of members. */
-import type { Uid } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import type { Logger } from '../../options/types.js'
+import type { Uid } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import type { Logger } from '../../base/options/types.js'
 import type { TransportEvent } from '../../transport/transport.js'
 import { DISTANCE, type Distance, type Reach } from '../peers/local-reachability.js'
 import { StallReach } from '../peers/stalled-lanes.js'

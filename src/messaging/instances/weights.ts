@@ -5,7 +5,7 @@
  * Each instance has a long and a short tally. If the short one contradicts the earlier answers, the weight has changed, and
  * the short tally replaces the long one.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import { WEIGHT_LIMITS as LIMITS } from './limits.js'
 
 /** The answers of one instance, those that an even balancer would have given it, and all samples. Older ones fade. */

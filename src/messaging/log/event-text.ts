@@ -1,6 +1,6 @@
 /** The log lines for the events of calls and connections, which members and standalone transports share. */
-import { formatAddress, isDialable, type UniqueAddress } from '../../core/model/address.js'
-import type { Logger } from '../../options/types.js'
+import { formatAddress, isDialable, type UniqueAddress } from '../../base/address.js'
+import type { Logger } from '../../base/options/types.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { CERTIFICATE_RULES, secretsText } from '../../transport/text/secrets.js'
 import type { TransportEvent } from '../../transport/transport.js'

@@ -1,6 +1,6 @@
 /** Chooses the log level of an event of a client or a standalone transport. */
-import { needsAction } from '../../options/default-logger.js'
-import type { Logger } from '../../options/types.js'
+import { needsAction } from '../../base/options/default-logger.js'
+import type { Logger } from '../../base/options/types.js'
 import { unsupportedPeerText } from '../../wire/previous-release.js'
 import { isAnswered } from '../answered-failures.js'
 import { peerText } from '../failures.js'

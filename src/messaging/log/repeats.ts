@@ -2,7 +2,7 @@
  * Summarises repetitive log lines. The first event of a *series* is logged as usual, and the rest become one line
  * per time window. Listeners still get every event.
  */
-import type { ShellClock } from '../../time/clock.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import type { EventText } from './event-text.js'
 
 /** A summary names at most this many topics. */

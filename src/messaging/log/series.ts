@@ -4,7 +4,7 @@
  * A member has a series for each peer. The callers of a standalone transport come and go without limit, so there
  * each peer is only a variant.
  */
-import { formatAddress } from '../../core/model/address.js'
+import { formatAddress } from '../../base/address.js'
 import type { MessagingEvent } from '../endpoint.js'
 import type { DeadLetter } from '../types.js'
 import { signatureOf } from './error-signature.js'

@@ -1,5 +1,5 @@
 /** Copies small payloads into shared buffers, which is several times faster than an allocation for each. */
-import { share } from '../../platform/shared-buffers.js'
+import { share } from '../../base/platform/shared-buffers.js'
 import { ViewMaker } from './view-maker.js'
 
 export class Slab {

@@ -3,7 +3,7 @@
  * measured where the application makes it, so it counts once, whatever its waits and attempts. While nobody
  * measures, handlers are not wrapped, and a request checks two flags.
  */
-import type { SkeinErrorCode } from '../../errors.js'
+import type { SkeinErrorCode } from '../../base/errors.js'
 import { isThenable } from '../bytes.js'
 import { RESERVED_TOPICS, UNIT_TOPIC } from '../dispatch/topic-names.js'
 import { RequestDeclined } from '../failures.js'

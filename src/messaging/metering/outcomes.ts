@@ -1,5 +1,5 @@
 /** Decides which calls have failed. Prometheus, OpenTelemetry and the dashboard all use these rules. */
-import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
+import { isSkeinError, type SkeinErrorCode } from '../../base/errors.js'
 import { isStopOnAbort } from '../failures.js'
 import { refusedIssues } from '../invalid-message.js'
 import { declaredCodeReceived, declaredCodeThrown } from '../remote-error.js'

@@ -1,6 +1,6 @@
 /** One request or stream as its caller sees it, with all its waits and attempts. */
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { processWide } from '../../platform/process-wide.js'
+import { processWide } from '../../base/platform/process-wide.js'
 import { UNIT_TOPIC } from '../dispatch/topic-names.js'
 import type { Sender } from '../types.js'
 import type { CallName } from './failing-types.js'

@@ -1,7 +1,7 @@
 /** The state of a standalone transport, as its metrics and its management server read it. */
-import { type Address, formatAddress, isDialable } from '../../core/model/address.js'
-import type { ShellClock } from '../../time/clock.js'
-import { sleep } from '../../time/delays.js'
+import { type Address, formatAddress, isDialable } from '../../base/address.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import { sleep } from '../../base/time/delays.js'
 import type { PeerStatus, TlsOptions } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { InstanceState } from '../instances/instance-status.js'

@@ -1,5 +1,5 @@
 /** Decides which payloads the fast path of `PeerLink` writes straight into the outbox. */
-import { utf8BytesMax } from '../../platform/utf8.js'
+import { utf8BytesMax } from '../../base/platform/utf8.js'
 import type { Payload } from '../bytes.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 

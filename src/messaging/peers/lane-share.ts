@@ -2,7 +2,7 @@
  * The share of the `OutboxBudget` that one lane to a peer may use. Each lane has its own, so that large messages
  * do not use up the share of small ones. See "Outbox shares" in docs/internals/flow-control.md.
  */
-import { Deadline } from '../../time/deadlines.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import type { DataLane } from '../../transport/transport.js'
 import type { Link } from '../ports.js'

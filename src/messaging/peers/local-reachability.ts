@@ -2,7 +2,7 @@
  * This node's own view of how well it reaches each member. It complements the cluster state, in which a
  * single failed link does not make a member unreachable.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 
 /**
  * Route quality; lower is better.

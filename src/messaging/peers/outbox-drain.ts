@@ -1,5 +1,5 @@
 /** The back-pressure of the outboxes to one peer, without that of any handler's queue. */
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import type { Lane } from '../../transport/data/lane.js'
 import type { DataLane } from '../../transport/transport.js'
 import type { Topic } from '../dispatch/topics.js'

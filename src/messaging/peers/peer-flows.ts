@@ -1,6 +1,6 @@
 /** Exchanges the back-pressure frames with one peer, and holds the flows to it. See `OutboundFlow`. */
-import { SkeinError } from '../../errors.js'
-import { Deadline } from '../../time/deadlines.js'
+import { SkeinError } from '../../base/errors.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
 import type { DataLane } from '../../transport/transport.js'
 import { DataKind } from '../../wire/data-frame.js'

@@ -1,6 +1,6 @@
 /** The events of stalled lanes, their texts, and their effect on routers. The dashboard's bundle includes it. */
 
-import { formatAddress, type Uid } from '../../core/model/address.js'
+import { formatAddress, type Uid } from '../../base/address.js'
 import type { LaneHealth } from '../../transport/data/lane-health.js'
 import type { DataLane, StallCause } from '../../transport/transport.js'
 import type { Sender } from '../types.js'

@@ -3,10 +3,10 @@
  * through it. A node plays all three roles here: opener, relay and target. `RelayedPeers` decides when to
  * query and to tunnel.
  */
-import { isUid, type Uid } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
-import { isSkeinError } from '../../errors.js'
-import { Deadline } from '../../time/deadlines.js'
+import { isUid, type Uid } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
+import { isSkeinError } from '../../base/errors.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { isDataLane } from '../../transport/data/association.js'
 import type { DataLane } from '../../transport/transport.js'
 import { RELAY_TOPIC } from '../dispatch/topics.js'

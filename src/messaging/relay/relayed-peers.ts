@@ -6,11 +6,11 @@
  * resumes over its new socket, so messages in flight are neither lost nor duplicated.
  */
 
-import type { Uid } from '../../core/model/address.js'
-import { memberByUid } from '../../core/model/member-index.js'
-import type { Member } from '../../core/model/model.js'
-import { canServe } from '../../core/model/serving.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { Uid } from '../../base/address.js'
+import { memberByUid } from '../../membership/model/member-index.js'
+import type { Member } from '../../membership/model/model.js'
+import { canServe } from '../../membership/model/serving.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { RelayMonitor } from '../../transport/data/data-plane-ports.js'
 import type { DataLane } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'

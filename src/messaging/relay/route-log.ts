@@ -1,6 +1,6 @@
 /** Logs changes of the route to a peer. The user and system lanes share it, so each change is logged once. */
-import type { Uid } from '../../core/model/address.js'
-import type { Logger } from '../../options/types.js'
+import type { Uid } from '../../base/address.js'
+import type { Logger } from '../../base/options/types.js'
 import { peerText } from '../failures.js'
 import type { Sender } from '../types.js'
 

@@ -3,8 +3,8 @@
  * every `tickMs`, and asks when to search for a relay and how routers should rate the peer. Times are counted
  * in ticks.
  */
-import type { Uid } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
 import type { Lane } from '../../transport/data/lane.js'
 import type { DataLane } from '../../transport/transport.js'
 import type { Topic } from '../dispatch/topics.js'

@@ -2,8 +2,8 @@
  * A `LaneSocket` whose bytes travel in a stream through a relay. A lane resumes over it like over any new
  * socket.
  */
-import type { Uid } from '../../core/model/address.js'
-import { queueMicrotask } from '../../time/unfaked.js'
+import type { Uid } from '../../base/address.js'
+import { queueMicrotask } from '../../base/time/unfaked.js'
 import type { LaneSocket, LaneSocketHandler } from '../../transport/lane-socket.js'
 import { RELAY_LIMITS } from './limits.js'
 

@@ -2,8 +2,8 @@
  * Delays a timeout until this node has read its sockets. After a blocked event loop, Node.js runs timers first,
  * so a response that arrived in time would otherwise be blamed on the peer.
  */
-import type { EventLoop } from '../../time/clock.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { EventLoop } from '../../base/time/clock.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 
 export interface ReadingPorts {

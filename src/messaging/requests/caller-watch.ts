@@ -5,7 +5,7 @@
  * A lost connection proves nothing, because the caller may return. So the lane is then held, as a stream holds its
  * lane: the data plane reconnects, or ends the association after `unreachableTimeoutMs`.
  */
-import { isDialable } from '../../core/model/address.js'
+import { isDialable } from '../../base/address.js'
 import type { LinkDownReason } from '../../transport/transport.js'
 import type { Link } from '../ports.js'
 

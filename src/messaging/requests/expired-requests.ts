@@ -1,5 +1,5 @@
 /** Reports requests that expired before their handler ran, as one dead letter per second, peer and topic. */
-import { Deadline } from '../../time/deadlines.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { markAnswered } from '../answered-failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { DeadLetter, Sender } from '../types.js'

@@ -1,9 +1,9 @@
 /** Resolves the deadline and the cancellation of a call from its options, its message type and its `parent`. */
 
-import { SkeinError } from '../../errors.js'
-import { isHandlerContext } from '../../options/argument.js'
-import { redacted, refusal } from '../../options/invalid-option.js'
-import { forgetAbort, whenAborted } from '../../options/signals.js'
+import { SkeinError } from '../../base/errors.js'
+import { isHandlerContext } from '../../base/options/argument.js'
+import { redacted, refusal } from '../../base/options/invalid-option.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { type CallOptions, copyOptions } from '../call-options.js'
 import { callTimeout } from '../check-options.js'
 import { about } from '../failures.js'

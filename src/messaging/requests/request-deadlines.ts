@@ -2,7 +2,7 @@
  * Cancels the incoming requests of one peer at their deadlines, since the caller's cancellation may never arrive.
  * As an optimisation, a request gets a timer only when its handler reads `signal`.
  */
-import { Deadline } from '../../time/deadlines.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { ContextHost, InboundContext } from '../message-context.js'
 import type { Endpoint } from '../ports.js'
 

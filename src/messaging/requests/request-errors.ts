@@ -1,6 +1,6 @@
 /** Adds what a link knows about its connection to the errors of its requests. */
-import { isDialable } from '../../core/model/address.js'
-import type { SkeinError } from '../../errors.js'
+import { isDialable } from '../../base/address.js'
+import type { SkeinError } from '../../base/errors.js'
 import {
   CutOffError,
   endError,

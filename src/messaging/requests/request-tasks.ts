@@ -5,7 +5,7 @@
  * - Its straight writes can be *gathered*: the socket holds them, and sends them in one system call at the task's end.
  * - If it blocks the event loop, the timeouts of its requests start again at its end, since the peer had no chance.
  */
-import { inMicrotask } from '../../time/microtasks.js'
+import { inMicrotask } from '../../base/time/microtasks.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
 import type { RequestTable } from './request-table.js'

@@ -2,7 +2,7 @@
  * The back-pressure of a pool. A producer waits for every member that has pushed back, because the next
  * message may go to any of them. It does not wait for a member that routers no longer choose.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { Peer } from '../messaging.js'
 import { DISTANCE, type Distance } from '../peers/local-reachability.js'
 import type { Routee } from './routee.js'

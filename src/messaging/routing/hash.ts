@@ -2,7 +2,7 @@
  * Non-cryptographic hashes for rendezvous routing. They must be identical on every node, platform and
  * release.
  */
-import { mix } from '../../core/model/hash.js'
+import { mix } from '../../base/hash.js'
 
 const STEP = 0x9e3779b1
 

@@ -3,10 +3,10 @@
  * with `waitForReady`. Each call continues as a promise reaction, which preserves their order and async contexts. A
  * call whose time is up continues too, and the router then reports that no instance is available.
  */
-import type { Address } from '../../core/model/address.js'
-import { isSkeinError, SkeinError } from '../../errors.js'
-import { forgetAbort, whenAborted } from '../../options/signals.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { Address } from '../../base/address.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { DataLane } from '../../transport/transport.js'
 import type { Payload } from '../bytes.js'
 import { checkTopic } from '../dispatch/topics.js'

@@ -1,5 +1,5 @@
 /** What a router does after a failed attempt: which member it sets aside, and whether and where it tries again. */
-import { isSkeinError, SkeinError } from '../../errors.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
 import { about, LEAVING } from '../failures.js'
 import type { Attempt } from './attempts.js'
 import type { Chooser } from './chooser.js'

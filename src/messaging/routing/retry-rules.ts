@@ -1,5 +1,5 @@
 /** Classifies errors by whether, and where, a router may retry the request. */
-import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
+import { isSkeinError, type SkeinErrorCode } from '../../base/errors.js'
 import { UnsentError } from '../failures.js'
 
 export interface RetryRule {

@@ -1,8 +1,8 @@
 /**
  * Chooses members in address order. A membership change does not disturb the rotation of the other members.
  */
-import { compareAddress } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
+import { compareAddress } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
 import type { Routee, RoutingStrategy } from './routee.js'
 
 export class RoundRobin implements RoutingStrategy {

@@ -2,7 +2,7 @@
  * The attempts of one routed stream. It can move to another member after a refusal, because only an accepted stream
  * reads its source.
  */
-import { isSkeinError } from '../../errors.js'
+import { isSkeinError } from '../../base/errors.js'
 import type { Payload } from '../bytes.js'
 import { iteratorOf } from '../dispatch/sources.js'
 import { reopenAfter } from '../streams/held-stream.js'

@@ -1,5 +1,5 @@
 /** What routers have learned from the outcomes of one message type. It has no timer: calls drive it. */
-import { isSkeinError, type SkeinErrorCode } from '../../errors.js'
+import { isSkeinError, type SkeinErrorCode } from '../../base/errors.js'
 import { declaredCodeReceived } from '../remote-error.js'
 import { Avoidances, type AvoidReason } from './avoidances.js'
 import { OUTLIER_LIMITS as LIMITS } from './limits.js'

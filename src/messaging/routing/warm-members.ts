@@ -2,9 +2,9 @@
  * Chooses the *warm* members, to which a node connects in advance for its routers. Each node ranks a pool's
  * members by its own hash, so the connections of many nodes spread evenly, and few move when members change.
  */
-import type { Uid } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { Uid } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { hashText, weightOf } from './hash.js'
 import { WARM_LIMITS as LIMITS } from './limits.js'
 import type { Routee } from './routee.js'

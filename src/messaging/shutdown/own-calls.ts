@@ -1,7 +1,7 @@
 /** The calls that a transport or a client has made, and waits for before it closes. */
-import { isDialable } from '../../core/model/address.js'
-import type { ShellClock } from '../../time/clock.js'
-import { sleep } from '../../time/delays.js'
+import { isDialable } from '../../base/address.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import { sleep } from '../../base/time/delays.js'
 import { DataKind } from '../../wire/data-frame.js'
 import { isApplicationTopic } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'

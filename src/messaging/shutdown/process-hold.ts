@@ -4,7 +4,7 @@
  * Speed: no call counts itself. A timer holds the process, and looks for work now and then. Only when it has found
  * none does it ask to be told of the next activity.
  */
-import { type ShellClock, systemClock, TIMER_DELAY_MAX_MS } from '../../time/clock.js'
+import { type ShellClock, systemClock, TIMER_DELAY_MAX_MS } from '../../base/time/clock.js'
 import { DataKind } from '../../wire/data-frame.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { PeerLink } from '../peers/peer-link.js'

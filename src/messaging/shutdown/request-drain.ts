@@ -3,10 +3,10 @@
  * can retry elsewhere. As far as the deadline allows, it finishes the requests and messages that it has
  * accepted, and delivers what it has queued.
  */
-import type { Uid } from '../../core/model/address.js'
-import type { Logger } from '../../options/types.js'
-import type { ShellClock } from '../../time/clock.js'
-import { sleep } from '../../time/delays.js'
+import type { Uid } from '../../base/address.js'
+import type { Logger } from '../../base/options/types.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import { sleep } from '../../base/time/delays.js'
 import { UNIT_TOPIC } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'

@@ -9,8 +9,8 @@
  *
  * The instance stays open until then. Otherwise a call in transit would fail as possibly handled.
  */
-import type { Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { Transport, TransportEvent } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { MESSAGING_LIMITS } from '../limits.js'

@@ -3,8 +3,8 @@
  * phases, and have no shutdown timers of their own.
  */
 
-import type { Logger } from '../../options/types.js'
-import type { ShellClock } from '../../time/clock.js'
+import type { Logger } from '../../base/options/types.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { RunningWork } from '../flow/running-work.js'
 import { SHUTDOWN_LIMITS } from './limits.js'
 

@@ -1,6 +1,6 @@
 /** A stream that opens after a wait, as for an instance of a router or for the save of a unit. */
-import { SkeinError } from '../../errors.js'
-import { Deferred } from '../../time/deferred.js'
+import { SkeinError } from '../../base/errors.js'
+import { Deferred } from '../../base/time/deferred.js'
 import { about } from '../failures.js'
 import type { MessageStream } from '../types.js'
 

@@ -2,7 +2,7 @@
  * The sending half of a stream. It pulls from the source only while it has credit and the lane has room, and
  * releases each chunk as soon as it is written.
  */
-import { bindContext } from '../../platform/async-context.js'
+import { bindContext } from '../../base/platform/async-context.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { isBytes, notBytes, PAYLOAD, type Payload } from '../bytes.js'
 import type { LoopPace } from '../dispatch/loop-pace.js'

@@ -3,9 +3,9 @@
  * the caller of `stream()`, and `AcceptedStream` runs the handler.
  */
 
-import { SkeinError } from '../../errors.js'
-import { forgetAbort, whenAborted } from '../../options/signals.js'
-import { Deadline } from '../../time/deadlines.js'
+import { SkeinError } from '../../base/errors.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
 import type { LoopPace } from '../dispatch/loop-pace.js'

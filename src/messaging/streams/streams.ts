@@ -4,7 +4,7 @@
  * of a finished stream are recognized and ignored.
  */
 
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import type { Frame, Lane } from '../../transport/data/lane.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { CREDIT_BYTES, DataFlag, DataKind, FailureCode } from '../../wire/data-frame.js'

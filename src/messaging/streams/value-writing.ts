@@ -1,6 +1,6 @@
 /** Writes encoded values into a byte stream, each as a 4-byte little-endian length followed by its bytes. */
-import type { NowOrLater } from '../../platform/now-or-later.js'
-import { utf8BytesMax, writeUtf8 } from '../../platform/utf8.js'
+import type { NowOrLater } from '../../base/platform/now-or-later.js'
+import { utf8BytesMax, writeUtf8 } from '../../base/platform/utf8.js'
 import type { Payload } from '../bytes.js'
 
 export const LENGTH_BYTES = 4

@@ -7,7 +7,7 @@
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { types } from 'node:util'
-import { processWide } from '../../platform/process-wide.js'
+import { processWide } from '../../base/platform/process-wide.js'
 
 /** A call that a handler makes. Calls with the same `to` keep their order. */
 interface Call {

@@ -2,7 +2,7 @@
  * Passes the calls that a unit's handler makes to its turn. The turn repeats each call when it may leave, so the
  * value is encoded at once and the options are copied.
  */
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import { bytesFor, isBytes, type Payload } from '../bytes.js'
 import type { CallOptions } from '../call-options.js'
 import { type AnyMessageType, type MessageType, typeOf } from '../codecs/message-type.js'

@@ -1,8 +1,8 @@
 /** Reads and validates certificate files. Errors name the file or variable instead of the option. */
 import { statSync } from 'node:fs'
 import { readFile, stat } from 'node:fs/promises'
-import { SkeinError } from '../../errors.js'
-import { BadText, readBytes, textOf } from '../../options/text-file.js'
+import { SkeinError } from '../../base/errors.js'
+import { BadText, readBytes, textOf } from '../../base/options/text-file.js'
 import { BadTlsOption } from '../../transport/bad-tls-option.js'
 import type { CertificateOptions, TlsOptions } from '../../transport/transport.js'
 

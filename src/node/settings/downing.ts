@@ -7,8 +7,8 @@ import {
   type DowningChoice,
   type DowningName,
   strategyOf,
-} from '../../core/downing/by-name.js'
-import type { DowningStrategy } from '../../core/model/downing-strategy.js'
+} from '../../membership/downing/by-name.js'
+import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
 import { defined, flagOf, type ValuesOf } from './kinds.js'
 import { DOWNING_SETTINGS } from './table.js'
 

@@ -1,5 +1,5 @@
 /** The kinds of setting, and how each is parsed from a variable and from a flag. Parsers throw `BadSetting`. */
-import { splitList } from '../../options/checks.js'
+import { splitList } from '../../base/options/checks.js'
 import { BadSetting } from './bad-setting.js'
 
 export interface Setting<T> {

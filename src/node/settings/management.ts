@@ -1,6 +1,6 @@
 /** Builds the management and bootstrap options from flags or environment variables. */
 
-import type { BootstrapOptions } from '../../bootstrap/options.js'
+import type { BootstrapOptions } from '../../discovery/bootstrap/options.js'
 import { aggregateDiscovery } from '../../discovery/aggregate.js'
 import type { ManagementOptions } from '../../operate/management/options.js'
 import type { ValuesOf } from './kinds.js'

@@ -1,5 +1,5 @@
 /** Reads secrets and tokens, one per line. There are several lines during a rotation. */
-import { BadText, readTextFile } from '../../options/text-file.js'
+import { BadText, readTextFile } from '../../base/options/text-file.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { BadSetting } from './bad-setting.js'
 

@@ -1,8 +1,8 @@
 /** Locates certificates from flags or environment variables. */
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { SkeinError } from '../../errors.js'
-import { warnOfSetting } from '../../options/setting-warning.js'
+import { SkeinError } from '../../base/errors.js'
+import { warnOfSetting } from '../../base/options/setting-warning.js'
 import type { CertificateField, CertificateSources, Source } from './certificate-files.js'
 import { flagOf, type ValuesOf, variableOf } from './kinds.js'
 import { TLS_SETTINGS } from './table.js'

@@ -1,6 +1,6 @@
 /** Warns of `SKEIN_*` variables that have no effect. They are no errors, because other software may set them. */
-import { intendedName, nearest } from '../../options/nearest.js'
-import { warnOfSetting } from '../../options/setting-warning.js'
+import { intendedName, nearest } from '../../base/options/nearest.js'
+import { warnOfSetting } from '../../base/options/setting-warning.js'
 import { variableOf } from './kinds.js'
 import { SETTINGS } from './table.js'
 import { INLINE_TLS_VARIABLES } from './tls.js'

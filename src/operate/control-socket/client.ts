@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { connect, type Socket } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
-import type { ClusterState } from '../../core/model/model.js'
+import type { ClusterState } from '../../membership/model/model.js'
 import { CONTROL_LIMITS } from './limits.js'
 import { LineReader } from './line-reader.js'
 import {

@@ -4,8 +4,8 @@
  */
 import type { Socket } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
-import type { ClusterState } from '../../core/model/model.js'
-import { inexactNumberIn, jsonSizeFault } from '../../options/json-text.js'
+import type { ClusterState } from '../../membership/model/model.js'
+import { inexactNumberIn, jsonSizeFault } from '../../base/options/json-text.js'
 import { answer, answerEntities, answerUnits, type Controlled } from './commands.js'
 import { SocketEventFeed } from './event-feed.js'
 import type { ServerLimits } from './limits.js'

@@ -7,9 +7,9 @@ import type {
   StoredName,
 } from '../../cluster/entity-operator.js'
 import type { Operator } from '../../cluster/operator.js'
-import { oneOf } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { Reader } from '../../options/reader.js'
+import { oneOf } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { Reader } from '../../base/options/reader.js'
 import { CONTROL_LIMITS } from './limits.js'
 
 /** `names` lists what has stored state. `exportStored` exports a name that no member declares. */

@@ -3,7 +3,7 @@ import diagnostics from 'node:diagnostics_channel'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { eventJson } from '../../cluster/events/json.js'
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { EventJson, WatchedEvents } from './protocol.js'
 
 export class SocketEventFeed {

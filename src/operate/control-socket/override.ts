@@ -3,7 +3,7 @@
  * units and locks resume without their quorum. The command line checks this before it prompts.
  */
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
-import type { Member } from '../../core/model/model.js'
+import type { Member } from '../../membership/model/model.js'
 
 /** Returns undefined if the member is in a wait that `found` can end. */
 export function overrideObstacle(

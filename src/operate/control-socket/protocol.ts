@@ -8,9 +8,9 @@ import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.j
 import type { BeatEvent } from '../../cluster/diagnostics/heartbeat-recorder.js'
 import type { Ownership } from '../../cluster/diagnostics/ownership.js'
 import type { Closed, ShellEventType } from '../../cluster/events/events.js'
-import type { WhatIf } from '../../core/downing/decide-all.js'
-import type { Uid } from '../../core/model/address.js'
-import type { ClusterState, MemberStatus } from '../../core/model/model.js'
+import type { WhatIf } from '../../membership/downing/decide-all.js'
+import type { Uid } from '../../base/address.js'
+import type { ClusterState, MemberStatus } from '../../membership/model/model.js'
 import type { PeerStatus } from '../../transport/transport.js'
 import type { EntityRequest, EntityResult } from './entities.js'
 

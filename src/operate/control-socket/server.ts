@@ -2,7 +2,7 @@
 import { createServer } from 'node:net'
 import type { Closed } from '../../cluster/events/events.js'
 import type { Membership } from '../../cluster/membership.js'
-import { optionsCheck } from '../../options/argument.js'
+import { optionsCheck } from '../../base/options/argument.js'
 import { checkMember } from './check-member.js'
 import type { Controlled } from './commands.js'
 import { ControlConnection } from './connection.js'

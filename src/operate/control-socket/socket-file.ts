@@ -19,7 +19,7 @@ import {
 import { connect, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import { freshPipeName, pipeNamedIn } from './named-pipe.js'
 
 const EXTENSION = '.sock'

@@ -4,8 +4,8 @@
  * accepts any name unless `allowedHosts` is set.
  */
 import { isIP } from 'node:net'
-import { type Check, listOf } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { type Check, listOf } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { MANAGEMENT_LIMITS } from './limits.js'
 
 const WILDCARD = '*'

@@ -2,8 +2,8 @@
  * Catches, counts and logs errors in the server's callbacks and timers, so that they cannot crash the node.
  */
 
-import { errorText } from '../../errors.js'
-import type { Logger } from '../../options/types.js'
+import { errorText } from '../../base/errors.js'
+import type { Logger } from '../../base/options/types.js'
 import { RequestRate } from './request-rate.js'
 
 export class ErrorBoundary {

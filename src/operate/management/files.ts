@@ -4,7 +4,7 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { extname, join } from 'node:path'
-import { NOT_FOUND, ownFolder } from '../../platform/package-files.js'
+import { NOT_FOUND, ownFolder } from '../../base/package-files.js'
 import { type Reply, type Request, refusal, reply } from './exchange.js'
 
 /** Does not exist if skein was bundled without its package directory. */

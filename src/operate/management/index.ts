@@ -3,7 +3,7 @@
  *
  * @module skein/management
  */
-import '../../platform/node-version.js'
+import '../../base/platform/node-version.js'
 
 export type { ManagementExtras } from './answers.js'
 export type { MetricsRegistry } from './metrics.js'

@@ -1,7 +1,7 @@
 /** Validates the bodies of POST requests before executing them. */
 
-import { parseAddress } from '../../core/model/address.js'
-import { inexactNumberIn, jsonSizeFault } from '../../options/json-text.js'
+import { parseAddress } from '../../base/address.js'
+import { inexactNumberIn, jsonSizeFault } from '../../base/options/json-text.js'
 import type { Answers } from './answers.js'
 import { type Reply, refusal } from './exchange.js'
 import { MANAGEMENT_LIMITS } from './limits.js'

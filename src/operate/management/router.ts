@@ -2,8 +2,8 @@
 
 import { isUtf8 } from 'node:buffer'
 import { wallClockMs } from '../../cluster/events/json.js'
-import { errorText } from '../../errors.js'
-import type { Logger } from '../../options/types.js'
+import { errorText } from '../../base/errors.js'
+import type { Logger } from '../../base/options/types.js'
 import type { AllowedHosts } from './allowed-hosts.js'
 import type { Answers } from './answers.js'
 import type { ErrorBoundary } from './error-boundary.js'

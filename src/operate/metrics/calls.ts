@@ -2,7 +2,7 @@
  * The Prometheus metrics of the application's calls. Unlike those of the catalogue, they have several labels,
  * and their series appear with the first call. OpenTelemetry has its own conventions: see `rpc-durations.ts`.
  */
-import type { SkeinErrorCode } from '../../errors.js'
+import type { SkeinErrorCode } from '../../base/errors.js'
 import { INSTANCE_STATES } from '../../messaging/instances/instance-status.js'
 import type { InstanceReport } from '../../messaging/observed/observed-transport.js'
 import type { Metric } from './metric.js'

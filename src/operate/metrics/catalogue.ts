@@ -4,8 +4,8 @@
  */
 
 import { EVENT_TYPES } from '../../cluster/events/types.js'
-import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../core/model/model.js'
-import { type Zone, zonesOf } from '../../core/model/zones.js'
+import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../membership/model/model.js'
+import { type Zone, zonesOf } from '../../membership/model/zones.js'
 import { BAD_INPUT_REASONS } from '../../transport/control/counters.js'
 import { WHY_NOT_UNIX } from '../../transport/transport.js'
 import { AUTHORITY } from './authority.js'

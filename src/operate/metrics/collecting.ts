@@ -1,8 +1,8 @@
 /** Registers the metrics with prom-client. The caller passes the module in, because it is optional. */
 
 import type { Counter, Gauge, Registry } from 'prom-client'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { processWide } from '../../platform/process-wide.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { processWide } from '../../base/platform/process-wide.js'
 import { CALL_METRICS, type CallMetric } from './calls.js'
 import { METRICS } from './catalogue.js'
 import { eachValue, isOf, type Metric, type Unit } from './metric.js'

@@ -8,7 +8,7 @@
  * ```
  * @module skein/prometheus
  */
-import '../../platform/node-version.js'
+import '../../base/platform/node-version.js'
 
 export type { Collected, CollectOptions } from './collecting.js'
 export { collectCluster } from './prometheus.js'

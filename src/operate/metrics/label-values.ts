@@ -1,7 +1,7 @@
 /** The fixed sets of label values, which bound the number of series. */
 import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { WorkWaitReason } from '../../cluster/diagnostics/work-waits.js'
-import type { DropReason, QuarantineCause } from '../../core/model/model.js'
+import type { DropReason, QuarantineCause } from '../../membership/model/model.js'
 import type { DeadLetterReason } from '../../messaging/messaging.js'
 
 /** Lists the members of a union. The compiler checks that none is missing. */

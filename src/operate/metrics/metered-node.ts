@@ -1,6 +1,6 @@
 /** Prepares a member, standalone transport or client for the exporters. */
-import type { ClusterClient } from '../../client/client.js'
-import { type ObservedClient, observedClientOf } from '../../client/observed-client.js'
+import type { ClusterClient } from '../client/client.js'
+import { type ObservedClient, observedClientOf } from '../client/observed-client.js'
 import { laneFacts } from '../../cluster/diagnostics/lane-facts.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'

@@ -8,12 +8,12 @@ import { type LaneFacts, laneFacts } from '../../cluster/diagnostics/lane-facts.
 import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import type { Membership } from '../../cluster/membership.js'
-import { formatAddress } from '../../core/model/address.js'
-import type { ClusterState } from '../../core/model/model.js'
-import type { Troubles } from '../../core/view/troubles.js'
+import { formatAddress } from '../../base/address.js'
+import type { ClusterState } from '../../membership/model/model.js'
+import type { Troubles } from '../../membership/view/troubles.js'
 import type { NodeKind } from '../../messaging/log/event-text.js'
 import { INSTANCES, type InstanceReport } from '../../messaging/observed/observed-transport.js'
-import { queueMicrotask } from '../../time/unfaked.js'
+import { queueMicrotask } from '../../base/time/unfaked.js'
 import type { PeerStatus } from '../../transport/transport.js'
 
 /** How many addresses `missingPeers` remembers. */

@@ -3,7 +3,7 @@
  * changed, so released names stay until `OTEL_SEMCONV_STABILITY_OPT_IN` selects the new ones.
  */
 import type { Attributes } from '@opentelemetry/api'
-import { isSkeinError } from '../../errors.js'
+import { isSkeinError } from '../../base/errors.js'
 import { UNTYPED } from '../../messaging/dispatch/subject.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topic-names.js'
 import type { CallName } from '../../messaging/metering/failing-types.js'

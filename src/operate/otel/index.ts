@@ -8,7 +8,7 @@
  * ```
  * @module skein/otel
  */
-import '../../platform/node-version.js'
+import '../../base/platform/node-version.js'
 
 export { type Metered, type MeterOptions, meterCluster } from './meter-cluster.js'
 export { type Traced, type TraceOptions, traceClusters } from './trace-clusters.js'

@@ -6,7 +6,7 @@ import type { Attributes, Span, Tracer } from '@opentelemetry/api'
 import type { DiagnosticsMessage, ShellEvent, ShellEventType } from '../../cluster/events/events.js'
 import type { JoinTrace } from '../../cluster/events/tracing.js'
 import { eventText } from '../../cluster/text/events.js'
-import type { Uid, UniqueAddress } from '../../core/model/address.js'
+import type { Uid, UniqueAddress } from '../../base/address.js'
 
 /** Frequent events are skipped, because a span holds only 128 events by default. */
 const FREQUENT_EVENTS: ReadonlySet<ShellEventType> = new Set([

@@ -8,7 +8,7 @@ import { type JoinTrace, joinChannel, type LeaveTrace, leaveChannel } from '../.
 import { outcomeOfRequest } from '../../messaging/metering/outcomes.js'
 import { CALL_TRACERS } from '../../messaging/metering/outgoing-call.js'
 import { type RequestTrace, requestChannel } from '../../messaging/requests/request-tracing.js'
-import { optionsCheck } from '../../options/argument.js'
+import { optionsCheck } from '../../base/options/argument.js'
 import { CallSpans } from './call-spans.js'
 import { ClientSpans } from './client-spans.js'
 import { Conventions } from './conventions.js'

@@ -3,9 +3,9 @@
  * docs/internals/rules.md). While its probes fail, it asks a few other members to probe too.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Member } from '../../core/model/model.js'
-import { isSkeinError } from '../../errors.js'
-import { inCleanContext } from '../../platform/async-context.js'
+import type { Member } from '../../membership/model/model.js'
+import { isSkeinError } from '../../base/errors.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
 import { reasonOf } from '../storage/faults.js'
 import { ACCESS_LIMITS as LIMITS } from './limits.js'
 

@@ -4,8 +4,8 @@
  */
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/model/address.js'
-import { contextNeutral } from '../../platform/async-context.js'
+import type { Uid } from '../../base/address.js'
+import { contextNeutral } from '../../base/platform/async-context.js'
 import type { ArbiterObserver } from '../authority/arbiter-client.js'
 import type { ArbiterResult } from '../authority/protocol/machine-io.js'
 import { arbiterTimeoutMs, renewalMs } from '../authority/protocol/timing.js'

@@ -3,7 +3,7 @@
  * voters may know no address of this cluster. A candidate dials them only until it has a quorum, so the search
  * for other clusters takes over (F5 in docs/internals/rules.md).
  */
-import { sameAddress } from '../../core/model/address.js'
+import { sameAddress } from '../../base/address.js'
 import { missingVoters } from './protocol/histories.js'
 import { type AuthorityRecord, holdersOf, type Voter } from './protocol/record.js'
 

@@ -4,9 +4,9 @@
  * refer to docs/internals/rules.md.
  */
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
-import type { Uid } from '../../core/model/address.js'
-import { errorText } from '../../errors.js'
-import type { ShellClock } from '../../time/clock.js'
+import type { Uid } from '../../base/address.js'
+import { errorText } from '../../base/errors.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { decodeArbiterValue, encodeArbiterValue, TEXT_LENGTH_MAX } from './codec.js'
 import type { ArbiterResult, ArbiterValue } from './protocol/machine-io.js'
 

@@ -6,8 +6,8 @@
  * Rule numbers refer to docs/internals/rules.md.
  */
 import { deflateSync, inflateSync } from 'node:zlib'
-import type { Address } from '../../core/model/address.js'
-import { CORE_LIMITS } from '../../core/model/limits.js'
+import type { Address } from '../../base/address.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
 import * as json from '../../wire/json.js'
 import type { ArbiterValue, VoterState } from './protocol/machine-io.js'
 import {

@@ -6,7 +6,7 @@
  */
 import { createHash } from 'node:crypto'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import {
   decodeIndexReply,

@@ -3,7 +3,7 @@
  * coordinator's table with its standby. It tells units and locks of each change, and stops them in order.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { Authority } from '../authority/authority.js'
 import { holderUidsOf } from '../authority/protocol/record.js'
 import { CoordinatorTable } from './coordinator-table.js'

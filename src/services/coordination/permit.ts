@@ -4,9 +4,9 @@
  * not fenced it.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { isSkeinError, SkeinError } from '../../errors.js'
-import { forgetAbort, whenAborted } from '../../options/signals.js'
-import { type Linked, LinkedList } from '../../platform/linked-list.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import { type Linked, LinkedList } from '../../base/platform/linked-list.js'
 import type { Authority } from '../authority/authority.js'
 
 /** How long a reply or a save waits for the permit. */

@@ -2,7 +2,7 @@
  * The keys that a hub has yet to send to all members. A hub is a member that already has lanes to all others:
  * the coordinator. An isolated update is sent at once.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 
 /** Bounds the hub's load, however often members write. Updates that arrive meanwhile share a batch. */
 const MESSAGES_PER_SECOND_MAX = 2000

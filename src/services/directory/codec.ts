@@ -1,7 +1,7 @@
 /** Encodes directory messages as JSON. Decoders never throw, and return undefined for malformed input. */
 
-import { CORE_LIMITS } from '../../core/model/limits.js'
-import { memoized } from '../../core/model/memoized.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
+import { memoized } from '../../membership/model/memoized.js'
 import * as json from '../../wire/json.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import { BUCKETS, isName, jsonOf } from './record.js'

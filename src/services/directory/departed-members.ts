@@ -3,7 +3,7 @@
  * otherwise fill the directory. Only the leader does this. A running node rewrites a record that is deleted
  * by mistake.
  */
-import type { Member } from '../../core/model/model.js'
+import type { Member } from '../../membership/model/model.js'
 import type { Directory } from './directory.js'
 import { fieldsOf, KEY, NODE, readNodeRecord, SERVICES, TOPICS } from './known-node.js'
 import { DIRECTORY_LIMITS } from './limits.js'

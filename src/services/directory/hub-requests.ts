@@ -2,7 +2,7 @@
  * The writes that this node has asked a hub (see replica.ts) to broadcast, and has not yet received back.
  * Attempts are counted instead of time, so that local event loop lag is not blamed on the hub.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 
 const REPEAT_MS = 1000
 const ATTEMPTS_MAX = 5

@@ -2,8 +2,8 @@
  * Parses the directory records `node/<nodeId>`, `key/<nodeId>` and `impostor/<nodeId>`. Any member may have
  * written them, so the parsers accept any input and never throw.
  */
-import { parseAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
-import type { MemberStatus } from '../../core/model/model.js'
+import { parseAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import type { MemberStatus } from '../../membership/model/model.js'
 import { readNames } from '../storage/former-node-ids.js'
 import type { JsonValue } from './directory.js'
 

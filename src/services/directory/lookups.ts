@@ -3,7 +3,7 @@
  * broadcast. `LiveDirectory` uses it only in large clusters, where a hub broadcasts the records of unit
  * owners (see replica.ts).
  */
-import type { ShellClock } from '../../time/clock.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 
 const REPEAT_MS = 1000

@@ -3,10 +3,10 @@
  * connected, so all replicas agree once all pairs do. The number of neighbours is bounded. They are its
  * predecessor and successor on each of several hash rings.
  */
-import type { Uid } from '../../core/model/address.js'
-import { ringPosition } from '../../core/model/hash.js'
-import { memoized } from '../../core/model/memoized.js'
-import { SIZE_THRESHOLDS } from '../../core/model/size-thresholds.js'
+import type { Uid } from '../../base/address.js'
+import { ringPosition } from '../../base/hash.js'
+import { memoized } from '../../membership/model/memoized.js'
+import { SIZE_THRESHOLDS } from '../../membership/model/size-thresholds.js'
 
 /**
  * Above `densePeersMax`, a node uses two rings, and forwards updates only to its successors. An update

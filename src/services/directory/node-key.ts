@@ -1,7 +1,7 @@
 /** Proves ownership of a nodeId. The Ed25519 key is derived from `nodeSecret`, so there is no key file. */
 import { createPrivateKey, createPublicKey, hkdfSync, type KeyObject, sign, verify } from 'node:crypto'
-import { formatAddress, type UniqueAddress } from '../../core/model/address.js'
-import type { IdentityProof } from '../../core/model/model.js'
+import { formatAddress, type UniqueAddress } from '../../base/address.js'
+import type { IdentityProof } from '../../membership/model/model.js'
 
 /** The PKCS #8 prefix of a 32-byte Ed25519 key (RFC 8410). */
 const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex')

@@ -5,10 +5,10 @@
  */
 
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { formatAddress, type Uid, type UniqueAddress } from '../../core/model/address.js'
-import type { IdentityProof, Member } from '../../core/model/model.js'
-import type { IdentityRules, IdentityVerdict } from '../../core/model/settings.js'
-import { contextNeutral } from '../../platform/async-context.js'
+import { formatAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import type { IdentityProof, Member } from '../../membership/model/model.js'
+import type { IdentityRules, IdentityVerdict } from '../../membership/model/settings.js'
+import { contextNeutral } from '../../base/platform/async-context.js'
 import { STORAGE_LIMITS } from '../storage/limits.js'
 import { DepartedMembers } from './departed-members.js'
 import type { JsonValue } from './directory.js'

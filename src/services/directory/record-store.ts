@@ -1,6 +1,6 @@
 /** Persists the directory in `dataDir`. Changes are written in batches, one batch at a time. */
-import type { Logger } from '../../options/types.js'
-import type { ShellClock } from '../../time/clock.js'
+import type { Logger } from '../../base/options/types.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { parse } from '../../wire/json.js'
 import type { Change, StoragePart } from '../storage/storage.js'
 import { plainRecord, readRecord } from './codec.js'

@@ -1,6 +1,6 @@
 /** Validates, hashes and orders directory records. */
 import crypto from 'node:crypto'
-import { mix } from '../../core/model/hash.js'
+import { mix } from '../../base/hash.js'
 import type { DirectoryRecord, JsonValue } from './directory.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 

@@ -1,5 +1,5 @@
 /** The inputs, effects and messages of the directory's state machine. */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { DirectoryRecord } from './directory.js'
 import type { Entry, Written } from './record.js'
 

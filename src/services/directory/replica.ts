@@ -10,9 +10,9 @@
  * dozens of messages.
  */
 
-import type { Uid } from '../../core/model/address.js'
-import { memoized } from '../../core/model/memoized.js'
-import { type SizeThresholds, sizesOf } from '../../core/model/size-thresholds.js'
+import type { Uid } from '../../base/address.js'
+import { memoized } from '../../membership/model/memoized.js'
+import { type SizeThresholds, sizesOf } from '../../membership/model/size-thresholds.js'
 import { type Broadcast, BroadcastQueue } from './broadcast-queue.js'
 import type { DirectoryRecord } from './directory.js'
 import { HubRequests } from './hub-requests.js'

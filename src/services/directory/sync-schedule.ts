@@ -2,8 +2,8 @@
  * Schedules anti-entropy: tracks which neighbours are in sync, and when to compare digests with the rest. The
  * directory's `Replica` reports each change, and sends the comparisons that are `due`.
  */
-import type { Uid } from '../../core/model/address.js'
-import { backoffMs } from '../../time/delays.js'
+import type { Uid } from '../../base/address.js'
+import { backoffMs } from '../../base/time/delays.js'
 
 interface Neighbour {
   /**

@@ -2,7 +2,7 @@
  * Notices a `node-cron` task that stops during its random delay. `node-cron` then abandons the run without
  * calling its coordinator, so only the task's events tell that run from one in progress.
  */
-import { importPackage, requireHere } from '../../platform/package-files.js'
+import { importPackage, requireHere } from '../../base/package-files.js'
 
 interface Execution {
   /** Set when the random delay has passed. */

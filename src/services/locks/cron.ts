@@ -4,8 +4,8 @@
  * time again.
  */
 
-import { refuseOptions } from '../../options/argument.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { refuseOptions } from '../../base/options/argument.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import type { Directory } from '../directory/directory.js'
 import { CronTasks } from './cron-tasks.js'
 import type { Lock, LockOptions } from './lock.js'

@@ -1,6 +1,6 @@
 /** A granted lock. Its abort signal is created lazily, because most holders never read it. */
-import { SkeinError } from '../../errors.js'
-import { sharedController } from '../../options/signals.js'
+import { SkeinError } from '../../base/errors.js'
+import { sharedController } from '../../base/options/signals.js'
 import type { WorkPermit } from '../coordination/permit.js'
 import type { Lock } from './lock.js'
 

@@ -1,6 +1,6 @@
 /** Public types of locks and elections. */
 
-import type { Member } from '../../core/model/model.js'
+import type { Member } from '../../membership/model/model.js'
 import type { ParentContext } from '../../messaging/types.js'
 
 export interface LockOptions {

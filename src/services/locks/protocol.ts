@@ -1,6 +1,6 @@
 /** The JSON messages between members and the lock table. The field names are the keys on the wire. */
 
-import { readUtf8 } from '../../platform/utf8.js'
+import { readUtf8 } from '../../base/platform/utf8.js'
 import * as json from '../../wire/json.js'
 import { LOCK_TABLE_UNIT } from '../units/allocation/offer.js'
 import { LOCK_LIMITS } from './limits.js'

@@ -3,7 +3,7 @@
  * `LockTableServer` writes them, and reads them back after a failover. Only a grant must reach the standby
  * before it takes effect: the holder's next report corrects a lost release.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { ReplicatedTable } from '../standby/replicated-table.js'
 import type { HeldClaim } from './table.js'
 

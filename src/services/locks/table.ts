@@ -3,8 +3,8 @@
  * unclaimed name uses no memory. A claim is one caller's request for a lock. A verdict answers it with a
  * fencing token, or with the current holder. `LockTableServer` does the messaging.
  */
-import type { Uid } from '../../core/model/address.js'
-import { ShortLivedMap } from '../../platform/short-lived-map.js'
+import type { Uid } from '../../base/address.js'
+import { ShortLivedMap } from '../../base/platform/short-lived-map.js'
 import { LOCK_LIMITS } from './limits.js'
 import type { ClaimEntry, Report, Verdict } from './protocol.js'
 

@@ -1,6 +1,6 @@
 /** Says what a caller was waiting for when its wait for a lock timed out. It names only what this node knows. */
-import type { Uid } from '../../core/model/address.js'
-import type { ClusterState } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { ClusterState } from '../../membership/model/model.js'
 import type { Coordination } from '../coordination/coordination.js'
 import type { LockTableServer } from './table-server.js'
 

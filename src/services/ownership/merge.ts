@@ -4,8 +4,8 @@
  * in.
  */
 import type { LockOwnership, Ownership, UnitOwnership } from '../../cluster/diagnostics/ownership.js'
-import type { Uid } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
 import { LOCK_TABLE_UNIT, SHARD_SIGN, shardOf } from '../units/allocation/offer.js'
 import type { UnitOwner } from '../units/delivery/locate.js'
 import type { Inventory, LockEntry } from './inventory.js'

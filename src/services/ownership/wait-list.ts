@@ -4,9 +4,9 @@
  */
 import type { WorkWaitReason } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/model/address.js'
-import { memberByUid } from '../../core/model/member-index.js'
-import type { Member } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import { memberByUid } from '../../membership/model/member-index.js'
+import type { Member } from '../../membership/model/model.js'
 import type { Coordination } from '../coordination/coordination.js'
 import type { Directory } from '../directory/directory.js'
 import type { Locks } from '../locks/locks.js'

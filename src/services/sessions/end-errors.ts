@@ -1,5 +1,5 @@
 /** The errors that tell the user why a session has ended. */
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import type { SessionLoss } from './outgoing-io.js'
 
 /** `from` is the sender's nodeId as recorded in the outbox. */

@@ -1,5 +1,5 @@
 /** The pending calls of `flushed()`, and the losses that they must report. */
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import type { Undelivered } from './ports.js'
 
 /** Dropped messages that no callback has received. */

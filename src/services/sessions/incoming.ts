@@ -3,7 +3,7 @@
  * It releases the next batch only when all messages of the previous one are handled.
  */
 
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { Sender } from '../../messaging/types.js'
 import type { Ack, BatchHead, Range } from './frames.js'
 import { SESSION_LIMITS } from './limits.js'

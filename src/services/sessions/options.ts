@@ -1,7 +1,7 @@
 // Declares and validates the options of `cluster.session()`.
-import { flag, integer, oneOf, text } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { namesOf, Reader } from '../../options/reader.js'
+import { flag, integer, oneOf, text } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { namesOf, Reader } from '../../base/options/reader.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { Undelivered } from './ports.js'
 

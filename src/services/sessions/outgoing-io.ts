@@ -1,5 +1,5 @@
 /** The inputs and effects of the sender's state machine. */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { Ack } from './frames.js'
 import type { DroppedMessage } from './session-outbox.js'
 

@@ -3,8 +3,8 @@
  * position. The sender then sends batches within a window, and retransmits after a reported gap or a timeout.
  * Retransmissions are rare, because lanes lose nothing while their association lasts.
  */
-import type { Uid } from '../../core/model/address.js'
-import { backoffMs } from '../../time/delays.js'
+import type { Uid } from '../../base/address.js'
+import { backoffMs } from '../../base/time/delays.js'
 import { type Ack, BATCH_HEAD_BYTES, helloFrame, shortFrame, writeBatchHead } from './frames.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { OutgoingEffect, OutgoingInput, SessionLoss } from './outgoing-io.js'

@@ -1,6 +1,6 @@
 /** The public `Session`, and its implementation, which drives the sender's state machine and its store. */
 
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import { bytesFor, type Payload } from '../../messaging/bytes.js'
 import {
   type AnyMessageType,
@@ -13,11 +13,11 @@ import type { Sender } from '../../messaging/messaging.js'
 import { SHUTDOWN_LIMITS } from '../../messaging/shutdown/limits.js'
 import { releaseBatch } from '../../messaging/turns/held-batch.js'
 import { holdingTurn, type RunningTurn, TURNS } from '../../messaging/turns/running-turn.js'
-import { refuseOptions, withoutOptions } from '../../options/argument.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { inCleanContext } from '../../platform/async-context.js'
-import { Deadline } from '../../time/deadlines.js'
-import { throwLater } from '../../time/unfaked.js'
+import { refuseOptions, withoutOptions } from '../../base/options/argument.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import { Deadline } from '../../base/time/deadlines.js'
+import { throwLater } from '../../base/time/unfaked.js'
 import { copiedError, endedError } from './end-errors.js'
 import { ENTRY_OVERHEAD_BYTES } from './entries.js'
 import { FlushWaits } from './flush-waits.js'

@@ -3,8 +3,8 @@
  * and changes made meanwhile go with the next.
  */
 
-import type { Uid } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
+import type { Uid } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
 import * as json from '../../wire/json.js'
 import type { Change, StoragePart } from '../storage/storage.js'
 import { areEntries, ENTRY_OVERHEAD_BYTES_MAX } from './entries.js'

@@ -4,10 +4,10 @@
  * faster. The resulting `FencedClaim` numbers the owner's saves.
  */
 import type { ShellEvent } from '../../cluster/events/events.js'
-import { isUid } from '../../core/model/address.js'
-import { brandClass, SkeinError } from '../../errors.js'
-import { integer, text } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { isUid } from '../../base/address.js'
+import { brandClass, SkeinError } from '../../base/errors.js'
+import { integer, text } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { evictOldest } from './cache-limit.js'
 import { ChangeBacklog } from './changes/backlog.js'
 import type { Checkpoint } from './changes/checkpoint.js'

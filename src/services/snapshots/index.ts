@@ -2,7 +2,7 @@
  * `skein/snapshots`: stores for the persistent state of units.
  * @module skein/snapshots
  */
-import '../../platform/node-version.js'
+import '../../base/platform/node-version.js'
 
 export type { StorageFault } from '../storage/faults.js'
 export { type DiskSnapshotsOptions, diskSnapshots, type SnapshotStoreOptions } from './disk/disk-snapshots.js'

@@ -2,7 +2,7 @@
  * The public interface of snapshot stores. A unit has one owner at a time. A claim returns the newest
  * snapshot, and prevents all earlier owners from writing.
  */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 
 export interface SnapshotOwner {
   readonly nodeId: string

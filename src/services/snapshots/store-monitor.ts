@@ -5,7 +5,7 @@
  * before a damaged one.
  */
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
-import { isSkeinError } from '../../errors.js'
+import { isSkeinError } from '../../base/errors.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
 import { damagedError } from './fenced-store.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'

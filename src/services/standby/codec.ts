@@ -2,7 +2,7 @@
  * The JSON form of calls to a copy of the coordinator's table, and of their answers. The field names are the
  * keys on the wire, and never change. Each decoder returns undefined for anything that does not fit.
  */
-import { readUtf8 } from '../../platform/utf8.js'
+import { readUtf8 } from '../../base/platform/utf8.js'
 import * as json from '../../wire/json.js'
 import {
   type Answer,

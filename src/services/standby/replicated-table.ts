@@ -4,8 +4,8 @@
  * wait for `whenStored` before they tell the new holder. Rule numbers refer to docs/internals/rules.md.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/model/address.js'
-import { OneTimer } from '../../time/clock.js'
+import type { Uid } from '../../base/address.js'
+import { OneTimer } from '../../base/time/clock.js'
 import { decodeAnswer, encode } from './codec.js'
 import type { CopyStore } from './protocol/copy-store.js'
 import {

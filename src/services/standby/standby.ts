@@ -4,8 +4,8 @@
  * Rule numbers refer to docs/internals/rules.md.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { memberByUid } from '../../core/model/member-index.js'
-import type { Member } from '../../core/model/model.js'
+import { memberByUid } from '../../membership/model/member-index.js'
+import type { Member } from '../../membership/model/model.js'
 import type { Authority } from '../authority/authority.js'
 import { type AuthorityRecord, holdersOf, isIsolating } from '../authority/protocol/record.js'
 import { decodeCall, encode, readCall } from './codec.js'

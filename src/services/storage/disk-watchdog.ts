@@ -2,8 +2,8 @@
  * Turns a disk that hangs into one that fails. A network volume can stop answering while the event loop and
  * the heartbeats go on, and every service knows how to continue after a failed call.
  */
-import { SkeinError } from '../../errors.js'
-import type { ShellClock } from '../../time/clock.js'
+import { SkeinError } from '../../base/errors.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import type { OnFault } from './faults.js'
 import { STORAGE_LIMITS } from './limits.js'
 import { getAll, type Register, registerIn, type Storage, type StoragePart } from './storage.js'

@@ -1,5 +1,5 @@
 /** Reports disk faults: as events for the operator, and as errors for the caller. */
-import { isSkeinError, SkeinError } from '../../errors.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
 
 export interface StorageFault {
   readonly path: string

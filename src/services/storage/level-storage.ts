@@ -3,9 +3,9 @@
  * prefix. Each value is stored with a checksum, which every read verifies.
  */
 import { join } from 'node:path'
-import { SkeinError } from '../../errors.js'
-import { text } from '../../options/checks.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
+import { SkeinError } from '../../base/errors.js'
+import { text } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { writeChangesMarker } from './changes-marker.js'
 import { addChecksum, verifyChecksum } from './checksummed-value.js'
 import { bytesOf, type Database, type Operation } from './database.js'

@@ -4,8 +4,8 @@
  */
 import { readFile, unlink } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { formatAddress, isUid, parseAddress, type UniqueAddress } from '../../core/model/address.js'
-import { systemClock } from '../../time/clock.js'
+import { formatAddress, isUid, parseAddress, type UniqueAddress } from '../../base/address.js'
+import { systemClock } from '../../base/time/clock.js'
 import { DiskWatchdog } from './disk-watchdog.js'
 import { makeFolder, syncFolder, writeDurably } from './durable-file.js'
 import { type OnFault, reasonOf, WriteMonitor } from './faults.js'

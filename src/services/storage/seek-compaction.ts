@@ -4,7 +4,7 @@
  */
 import { readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { realDelay } from '../../time/unfaked.js'
+import { realDelay } from '../../base/time/unfaked.js'
 import type { Level } from './database.js'
 import { readLog } from './level-log.js'
 import { Manifest, type Table } from './level-manifest.js'

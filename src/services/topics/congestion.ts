@@ -3,8 +3,8 @@
  * of their subscriber is full.
  */
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../core/model/address.js'
-import type { Member } from '../../core/model/model.js'
+import type { Uid } from '../../base/address.js'
+import type { Member } from '../../membership/model/model.js'
 import type { OutboundFlow } from '../../messaging/flow/outbound-flow.js'
 import type { TopicRoute } from './topic-plan.js'
 

@@ -1,5 +1,5 @@
 /** Decodes the messages of one subscriber, and preserves their order if the schema is asynchronous. */
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import type { Coding, Refuse } from '../../messaging/codecs/shape.js'
 import { StartOrder } from '../../messaging/codecs/start-order.js'
 import { refusedInput } from '../../messaging/invalid-message.js'

@@ -17,8 +17,8 @@ import type {
   Sender,
   SessionPlace,
 } from '../../messaging/messaging.js'
-import { InvalidOptionError } from '../../options/invalid-option.js'
-import { share } from '../../platform/shared-buffers.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { share } from '../../base/platform/shared-buffers.js'
 import { SERVICE_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'
 import {

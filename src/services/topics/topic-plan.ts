@@ -1,7 +1,7 @@
 /** Computes the nodes to which a publication goes, from the members' subscriptions. */
 
-import type { Member } from '../../core/model/model.js'
-import { canServe } from '../../core/model/serving.js'
+import type { Member } from '../../membership/model/model.js'
+import { canServe } from '../../membership/model/serving.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import { groupKey } from '../../messaging/flow/frames.js'
 import type { MemberEntry } from './member-entries.js'

@@ -4,7 +4,7 @@
  * sessions and a graceful shutdown wait for it.
  */
 
-import { SkeinError } from '../../errors.js'
+import { SkeinError } from '../../base/errors.js'
 import type { LoopPace } from '../../messaging/dispatch/loop-pace.js'
 import { FLOW_LIMITS } from '../../messaging/flow/limits.js'
 import type { QueueLoad, SenderLoad } from '../../messaging/flow/queue-load.js'

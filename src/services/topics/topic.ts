@@ -1,13 +1,13 @@
 /** The public types of topics. */
 
-import type { Member } from '../../core/model/model.js'
+import type { Member } from '../../membership/model/model.js'
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageType } from '../../messaging/codecs/message-type.js'
 import type { Shape } from '../../messaging/codecs/shape.js'
 import type { HandleOptions } from '../../messaging/flow/handle-options.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
 import type { Registration } from '../../messaging/registration.js'
-import type { Hint } from '../../options/hint.js'
+import type { Hint } from '../../base/options/hint.js'
 import type { TopicHandler } from './subscribers.js'
 
 /** The options of `publish`. */

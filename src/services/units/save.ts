@@ -1,6 +1,6 @@
 /** The public `save` function of units and entities. */
-import { isSkeinError, SkeinError } from '../../errors.js'
-import { listenerMethod } from '../../options/argument.js'
+import { isSkeinError, SkeinError } from '../../base/errors.js'
+import { listenerMethod } from '../../base/options/argument.js'
 
 /** Describes where a saved state is stored. */
 export interface SaveReceipt {

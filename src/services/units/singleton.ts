@@ -1,11 +1,11 @@
 /** `singleton`: one instance in the cluster, on the oldest member that declares it. */
 
 import { noteHandler } from '../../messaging/turns/running-turn.js'
-import { isOptionsObject } from '../../options/argument.js'
-import { callable } from '../../options/checks.js'
-import { refuseGenerator } from '../../options/generator.js'
-import { InvalidOptionError, refuseUnknownKeys } from '../../options/invalid-option.js'
-import { namesOf } from '../../options/reader.js'
+import { isOptionsObject } from '../../base/options/argument.js'
+import { callable } from '../../base/options/checks.js'
+import { refuseGenerator } from '../../base/options/generator.js'
+import { InvalidOptionError, refuseUnknownKeys } from '../../base/options/invalid-option.js'
+import { namesOf } from '../../base/options/reader.js'
 import { wrapHandler } from './delivery/in-place.js'
 import { abandonTimeOf, type HostedUnit, handleOf } from './host.js'
 import { UNIT_LIMITS } from './limits.js'

@@ -2,8 +2,8 @@
  * The entries that units have in the coordinator's replicated table (see `CoordinatorTable`). The keys
  * and values are a wire format.
  */
-import type { Uid } from '../../core/model/address.js'
-import { memoized } from '../../core/model/memoized.js'
+import type { Uid } from '../../base/address.js'
+import { memoized } from '../../membership/model/memoized.js'
 import { holderUidsOf } from '../authority/protocol/record.js'
 import type { CoordinatorTable } from '../coordination/coordinator-table.js'
 import type { RecoveredTable, ReplicatedTable } from '../standby/replicated-table.js'

@@ -3,7 +3,7 @@
  * echoes heartbeats on request. A link queues at most one heartbeat and one echo.
  */
 
-import { Deadline } from '../../time/deadlines.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { decodeHeartbeat, encodeEcho, encodeHeartbeat, type Frame, FrameFlag } from '../../wire/frame.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type { Connection } from './connection.js'

@@ -1,6 +1,6 @@
 /** Creates, looks up and destroys the connections of one `ControlPlane`. Iterates in creation order. */
-import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, formatAddress, type Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { LaneName } from '../transport.js'
 import { Connection } from './connection.js'

@@ -1,6 +1,6 @@
 /** The state of one socket. Its phase only moves forward. `socket-inputs.ts` routes frames by phase. */
-import type { Address, Uid } from '../../core/model/address.js'
-import type { Deadline } from '../../time/deadlines.js'
+import type { Address, Uid } from '../../base/address.js'
+import type { Deadline } from '../../base/time/deadlines.js'
 import type { Hello } from '../../wire/hello.js'
 import type { LaneName, PeerHello } from '../transport.js'
 import type { Transcript } from './auth.js'

@@ -5,7 +5,7 @@
  * Both ends may dial at once. Each ranks connections by `(dial number, dialler's uid)` and keeps the highest,
  * so they choose the same one. The other is *superseded*.
  */
-import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
+import { type Address, formatAddress, type Uid } from '../../base/address.js'
 import {
   decodeGoodbye,
   decodeHeartbeat,

@@ -6,7 +6,7 @@
  * It manages handshakes, control links, heartbeats and failure detection. This file connects those parts,
  * routes inputs to them, and discounts local pauses. `driver.ts` runs it.
  */
-import type { Address, Uid } from '../../core/model/address.js'
+import type { Address, Uid } from '../../base/address.js'
 import { encodeFrame, FRAME_OVERHEAD_BYTES, FrameKind, GoodbyeReason } from '../../wire/frame.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { PeerStatus, QuarantineReason, SendResult, TransportCounters } from '../transport.js'

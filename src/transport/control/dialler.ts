@@ -6,7 +6,7 @@
  * A *target* is the dial state of one address. It is wanted by a `connect`, by a *watch* (heartbeat
  * monitoring of an incarnation) or by a *probe* (a single liveness check).
  */
-import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
+import { type Address, formatAddress, type Uid } from '../../base/address.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { Connection } from './connection.js'
 import type { ConnectionTable } from './connection-table.js'

@@ -4,7 +4,7 @@
  * through `DriverPorts`.
  */
 
-import type { Address, Uid } from '../../core/model/address.js'
+import type { Address, Uid } from '../../base/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type { PeerCertificate } from '../peer-certificate.js'

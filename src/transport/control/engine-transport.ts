@@ -1,5 +1,5 @@
 /** Base class of the `net` and `memory` transports. Forwards every command to a `ControlDriver`. */
-import { type Address, NO_UID, type Uid } from '../../core/model/address.js'
+import { type Address, NO_UID, type Uid } from '../../base/address.js'
 import type {
   HeartbeatOptions,
   LaneName,

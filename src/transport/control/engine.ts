@@ -2,8 +2,8 @@
  * The interface between `ControlDriver` and a sans-IO control plane. `ControlPlane` implements it in
  * TypeScript, and `native/native-plane.ts` wraps the C++ implementation.
  */
-import type { Uid } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
+import type { Uid } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
 import { FRAME_HEADER_BYTES } from '../../wire/frame.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import type { PeerStatus, SendResult, TransportCounters } from '../transport.js'

@@ -5,7 +5,7 @@
  * With shared secrets (`context.admission`), the ack and `ready` carry proofs: see `auth.ts`. Dial numbers
  * rank the connections of one pair: see `control-links.ts`.
  */
-import { NO_UID, type Uid } from '../../core/model/address.js'
+import { NO_UID, type Uid } from '../../base/address.js'
 import {
   decodeGoodbye,
   decodeRefusal,

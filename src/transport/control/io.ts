@@ -2,7 +2,7 @@
  * The inputs and effects of a `ControlEngine`, as plain data. An adapter (the `net` or `memory` transport)
  * turns socket events, a timer and `Transport` commands into inputs, and applies the effects in order.
  */
-import type { Address, Uid } from '../../core/model/address.js'
+import type { Address, Uid } from '../../base/address.js'
 import type {
   BadInputReason,
   HeartbeatOptions,

@@ -2,7 +2,7 @@
  * Dials data lanes and hands their sockets to the data plane after the handshake. The outcome of a lane does
  * not affect the control link, its backoff or suspicion. Lanes and links do share the adaptive dial timeouts.
  */
-import { type Address, NO_UID, type Uid } from '../../core/model/address.js'
+import { type Address, NO_UID, type Uid } from '../../base/address.js'
 import { encodeFrame, FrameKind } from '../../wire/frame.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type { LaneName } from '../transport.js'

@@ -2,7 +2,7 @@
  * Per-incarnation state: the link, session and dial numbers, and quarantine. At most `pairsMax` inactive
  * records are retained. Evicting one restarts its numbers, but keeps its quarantine and `wasEverLinked`.
  */
-import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
+import { type Address, formatAddress, type Uid } from '../../base/address.js'
 import { UidHistory } from '../data/uid-history.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { QuarantineReason } from '../transport.js'

@@ -1,6 +1,6 @@
 /** The dial state of one address: connects, watches, probes and backoff. `dialler.ts` has the logic. */
-import { type Address, formatAddress, type Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, formatAddress, type Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { Connection } from './connection.js'
 import type { Watch } from './watch.js'
 

@@ -3,7 +3,7 @@
  * association is the data plane's state for one peer incarnation. One that is created by address has the uid
  * `''` until a handshake identifies the peer.
  */
-import { type Address, addressKey, type Uid } from '../../core/model/address.js'
+import { type Address, addressKey, type Uid } from '../../base/address.js'
 import type { PeerHello } from '../transport.js'
 import type { Association } from './association.js'
 import type { Lane } from './lane.js'

@@ -2,8 +2,8 @@
  * An association is the data plane's state for one peer incarnation: its two lanes and their timers. It
  * outlives sockets, and ends when the peer is gone, stays unreachable, or is evicted while idle.
  */
-import type { Address, Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { Address, Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { DataLane, LinkDownReason } from '../transport.js'
 import type { Lane } from './lane.js'
 

@@ -3,8 +3,8 @@
  * idle link and expect its streams to continue. A *dormant* peer therefore keeps only its stream positions, and
  * the next lookup rebuilds its association. Members are left alone, because their removal ends theirs.
  */
-import { type Address, addressKey, type Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import { type Address, addressKey, type Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'
 import type { Association } from './association.js'

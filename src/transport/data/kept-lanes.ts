@@ -4,9 +4,9 @@
  *
  * Its keep-alive is a repeated ack. The peer counts that as traffic, and does not respond to it.
  */
-import type { Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
-import { backoffMs } from '../../time/delays.js'
+import type { Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
+import { backoffMs } from '../../base/time/delays.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { PeerHello } from '../transport.js'
 import type { Association } from './association.js'

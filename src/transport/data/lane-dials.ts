@@ -3,8 +3,8 @@
  * retries with backoff. It also times out an association (the state for one peer) that has had no open lane
  * for `unreachableTimeoutMs`.
  */
-import { addressKey, isDialable } from '../../core/model/address.js'
-import { backoffMs } from '../../time/delays.js'
+import { addressKey, isDialable } from '../../base/address.js'
+import { backoffMs } from '../../base/time/delays.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { DataLane } from '../transport.js'
 import type { Association } from './association.js'

@@ -6,8 +6,8 @@
  * it stays quiet, it is reported as stalled. For a peer that `isExcused`, only lost large packets are
  * reported. Time is counted in ticks, so a local pause is not blamed on a peer.
  */
-import type { Uid } from '../../core/model/address.js'
-import { Deadline } from '../../time/deadlines.js'
+import type { Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 import type { StallCause } from '../transport.js'
 import type { Association } from './association.js'

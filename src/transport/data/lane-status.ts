@@ -1,5 +1,5 @@
 /** Adds the open lanes to each peer's status. The transport does not track lanes after their handover. */
-import type { Uid } from '../../core/model/address.js'
+import type { Uid } from '../../base/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { DataLane, LaneStatus, PeerStatus } from '../transport.js'
 import type { LaneProgress } from './lane-progress.js'

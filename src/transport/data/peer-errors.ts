@@ -1,6 +1,6 @@
 /** Errors for an association that cannot be created. */
-import type { Uid } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
+import type { Uid } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
 import { DATA_LIMITS } from '../limits.js'
 
 export function tooManyPeers(): SkeinError {

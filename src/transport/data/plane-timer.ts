@@ -1,5 +1,5 @@
 /** Multiplexes the data plane's deadlines onto one timer, and measures that timer's lag. */
-import { type Deadline, DeadlineHeap } from '../../time/deadlines.js'
+import { type Deadline, DeadlineHeap } from '../../base/time/deadlines.js'
 import { DATA_LIMITS } from '../limits.js'
 
 export class PlaneTimer {

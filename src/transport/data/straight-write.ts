@@ -1,5 +1,5 @@
 /** Writes a request or response before the outbox has it. See "The straight path" in data-lanes.md. */
-import { writeUtf8 } from '../../platform/utf8.js'
+import { writeUtf8 } from '../../base/platform/utf8.js'
 import {
   ACK_FRAME_BYTES,
   BODY_AT,

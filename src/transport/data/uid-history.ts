@@ -3,7 +3,7 @@
  * data plane records in it the incarnations that have left or are quarantined, to refuse new lanes with them.
  * The control plane records its evicted peers. Lookups are binary searches.
  */
-import { isUid, type Uid } from '../../core/model/address.js'
+import { isUid, type Uid } from '../../base/address.js'
 
 const GROWTH_MIN = 64
 

@@ -5,9 +5,9 @@
  * A node is identified by its listen address or by `any`: `cut(a, 'any')` isolates a node, and `loss('any',
  * 'any', 0.01)` makes the whole network lossy.
  */
-import { type Address, formatAddress } from '../../core/model/address.js'
-import type { Random } from '../../time/random.js'
-import type { Clock, Timer } from '../../time/virtual-clock.js'
+import { type Address, formatAddress } from '../../base/address.js'
+import type { Random } from '../../base/time/random.js'
+import type { Clock, Timer } from '../../base/time/virtual-clock.js'
 import { ANY, LinkTable } from './link-table.js'
 import type { MemoryHost } from './memory-host.js'
 import type { Fabric, Pipe, Retransmitter } from './memory-stream.js'

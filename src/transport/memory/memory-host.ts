@@ -2,8 +2,8 @@
  * A simulated process and its kernel, with one listener and its streams. The process is running, paused or
  * crashed. While it is paused (SIGSTOP), the kernel still accepts and buffers, and callbacks are queued.
  */
-import type { Address } from '../../core/model/address.js'
-import type { Clock } from '../../time/virtual-clock.js'
+import type { Address } from '../../base/address.js'
+import type { Clock } from '../../base/time/virtual-clock.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import type { MemoryStream } from './memory-stream.js'
 

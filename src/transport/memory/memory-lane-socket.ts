@@ -2,7 +2,7 @@
  * A lane socket on a simulated stream. While the simulated event loop is blocked, it delivers nothing and the
  * kernel buffers fill.
  */
-import { isReused, receiveBuffer } from '../../platform/shared-buffers.js'
+import { isReused, receiveBuffer } from '../../base/platform/shared-buffers.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../lane-socket.js'
 import type { MemoryStream, StreamHandler } from './memory-stream.js'
 

@@ -2,10 +2,10 @@
  * A simulated network: hosts, TCP connects and process faults. Link faults are in `link-faults.ts`. With a
  * virtual clock, the seed determines the run.
  */
-import { type Address, formatAddress } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
-import { createRandom, forkRandom } from '../../time/random.js'
-import type { Clock } from '../../time/virtual-clock.js'
+import { type Address, formatAddress } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
+import { createRandom, forkRandom } from '../../base/time/random.js'
+import type { Clock } from '../../base/time/virtual-clock.js'
 import type { Transport, TransportOptions } from '../transport.js'
 import { type End, isNamed, type LatencyRange, LinkFaults, nameOf } from './link-faults.js'
 import { MemoryHost } from './memory-host.js'

@@ -2,7 +2,7 @@
  * Simulated TCP: ordered byte streams with latency, FIN, RST, bounded kernel buffers and retransmission. The
  * `Fabric` decides which segments are delayed or lost.
  */
-import type { Clock } from '../../time/virtual-clock.js'
+import type { Clock } from '../../base/time/virtual-clock.js'
 import type { MemoryHost } from './memory-host.js'
 
 /** Bytes in flight or unread in one direction before writes stay unsent. */

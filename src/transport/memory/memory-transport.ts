@@ -3,9 +3,9 @@
  * paused or killed. Its event loop can be blocked, which stalls lanes but not heartbeats. With a virtual
  * clock, `close` resolves only if the clock advances.
  */
-import type { Address } from '../../core/model/address.js'
-import type { Random } from '../../time/random.js'
-import type { Clock, Timer } from '../../time/virtual-clock.js'
+import type { Address } from '../../base/address.js'
+import type { Random } from '../../base/time/random.js'
+import type { Clock, Timer } from '../../base/time/virtual-clock.js'
 import { ControlPlane } from '../control/control-plane.js'
 import { ControlDriver, type EventSink, type SocketEffect } from '../control/driver.js'
 import { advertisedAddress, EngineTransport } from '../control/engine-transport.js'

@@ -4,7 +4,7 @@
  *
  * All events but messages have the same head, so a field's meaning depends on the event's code.
  */
-import type { Address, Uid } from '../../core/model/address.js'
+import type { Address, Uid } from '../../base/address.js'
 import { uidText } from '../../wire/uid-text.js'
 import type { CertificateFault, LaneName, PeerHello, Stranger, TransportEvent } from '../transport.js'
 import {

@@ -4,8 +4,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
-import { SkeinError } from '../../errors.js'
-import { NOT_FOUND, ownFolder, requireHere } from '../../platform/package-files.js'
+import { SkeinError } from '../../base/errors.js'
+import { NOT_FOUND, ownFolder, requireHere } from '../../base/package-files.js'
 import { ADDON_LAYOUT, type Addon } from './addon.js'
 
 let loaded: Addon | undefined

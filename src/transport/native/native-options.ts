@@ -1,6 +1,6 @@
 /** Validates and flattens transport options for the addon, which does not check them. */
-import { isUid } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
+import { isUid } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import { checkSecrets } from '../option-checks.js'
 import type { TransportOptions } from '../transport.js'

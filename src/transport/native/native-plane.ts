@@ -2,7 +2,7 @@
  * Adapts the C++ control plane to `ControlEngine`, without sockets or a thread. A simulated node can thus run
  * the production code for handshakes, heartbeats, detection and quarantine.
  */
-import type { Address, Uid } from '../../core/model/address.js'
+import type { Address, Uid } from '../../base/address.js'
 import { createCounters } from '../control/counters.js'
 import { type ControlEngine, checkMessage } from '../control/engine.js'
 import type { ConnectionId, Effect, Input } from '../control/io.js'

@@ -4,8 +4,8 @@
  */
 
 import { randomBytes } from 'node:crypto'
-import type { Address, Uid } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
+import type { Address, Uid } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
 import { BadTlsOption } from '../bad-tls-option.js'
 import { cannotListen } from '../cannot-listen.js'
 import { checkMessage } from '../control/engine.js'

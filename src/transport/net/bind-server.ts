@@ -2,7 +2,7 @@
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { type AddressInfo, isIP, type Server } from 'node:net'
-import { type Address, sameAddress } from '../../core/model/address.js'
+import { type Address, sameAddress } from '../../base/address.js'
 import { cannotListen } from '../cannot-listen.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import { withNamedZone } from './connector.js'

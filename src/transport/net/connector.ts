@@ -5,7 +5,7 @@
 import { closeSync, openSync } from 'node:fs'
 import { connect, isIP, type Socket } from 'node:net'
 import { devNull, networkInterfaces } from 'node:os'
-import type { Address } from '../../core/model/address.js'
+import type { Address } from '../../base/address.js'
 import type { DialFailure } from '../control/io.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import { addBackgroundConnect } from './background-connects.js'

@@ -2,7 +2,7 @@
  * Buffers the bytes that a lane's handler has not consumed, usually the start of one frame. Each
  * `NetLaneSocket` has one, because Node's chunks do not end at frame boundaries.
  */
-import { isReused, receiveBuffer } from '../../platform/shared-buffers.js'
+import { isReused, receiveBuffer } from '../../base/platform/shared-buffers.js'
 import { FRAME_LENGTH_BYTES } from '../../wire/frame.js'
 
 /** A lane retains an empty buffer up to this size. */

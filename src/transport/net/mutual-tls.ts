@@ -15,7 +15,7 @@ import {
   type Server,
   type TLSSocket,
 } from 'node:tls'
-import type { Address } from '../../core/model/address.js'
+import type { Address } from '../../base/address.js'
 import { certifiedHosts } from '../certificate-hosts.js'
 import { secureContextOptions } from '../tls-options.js'
 import type { TlsOptions } from '../transport.js'

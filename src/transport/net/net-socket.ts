@@ -4,7 +4,7 @@
  */
 import { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import { type Address, formatAddress } from '../../core/model/address.js'
+import { type Address, formatAddress } from '../../base/address.js'
 import type { DialFailure, DialProgress } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
 import type { CertificateFault } from '../transport.js'

@@ -4,8 +4,8 @@
  */
 
 import { createServer, type Server, type Socket } from 'node:net'
-import { type Address, formatAddress, sameAddress, type Uid } from '../../core/model/address.js'
-import { SkeinError } from '../../errors.js'
+import { type Address, formatAddress, sameAddress, type Uid } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
 import type { Hello } from '../../wire/hello.js'
 import { ControlPlane } from '../control/control-plane.js'
 import { ControlDriver, type EventSink, type SocketEffect } from '../control/driver.js'

@@ -1,6 +1,6 @@
 /** Holds TCP connections back until it is their turn to start a TLS handshake. */
 import type { Socket } from 'node:net'
-import { type Address, formatAddress } from '../../core/model/address.js'
+import { type Address, formatAddress } from '../../base/address.js'
 import { DialPriority, type DialProgress } from '../control/io.js'
 import { NET_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import { Connector, type ConnectorEvents, type Route } from './connector.js'

@@ -6,7 +6,7 @@
  * a DNS outage.
  */
 import type { LookupAddress } from 'node:dns'
-import { nameLookups } from '../../platform/name-lookups.js'
+import { nameLookups } from '../../base/platform/name-lookups.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 
 const { lookupWaitMs, answerFreshMs, missingNameMs, resolvedAddressesMax, wantedPeersMax } = TRANSPORT_LIMITS

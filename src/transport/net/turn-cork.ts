@@ -8,7 +8,7 @@
  */
 import type { Writable } from 'node:stream'
 import { isMainThread } from 'node:worker_threads'
-import { inMicrotask } from '../../time/microtasks.js'
+import { inMicrotask } from '../../base/time/microtasks.js'
 import { NET_LIMITS } from '../limits.js'
 
 const { burstTasksMin, burstScoreMax, sustainedScore, holdMs } = NET_LIMITS

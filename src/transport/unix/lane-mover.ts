@@ -3,7 +3,7 @@
  * `laneOpened` until the lane has moved or fallen back to TCP. Every lane is first authenticated on TCP, so
  * the control planes need no Unix socket support.
  */
-import { formatAddress, type Uid } from '../../core/model/address.js'
+import { formatAddress, type Uid } from '../../base/address.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { UNIX_LIMITS } from '../limits.js'
 import {

@@ -5,7 +5,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync, readlinkSync } from 'node:fs'
 import { networkInterfaces } from 'node:os'
-import type { Address } from '../../core/model/address.js'
+import type { Address } from '../../base/address.js'
 import { MOVE_PART_BYTES } from '../../wire/handshake/lane-move.js'
 import type { TcpEnds } from '../lane-socket.js'
 

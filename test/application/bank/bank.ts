@@ -1,6 +1,6 @@
 /** A bank whose handlers follow a script. Each booking is a debit and a credit, in separate steps. */
-import { type Cluster, dispatch, message, on, text, type Unit, type UnitContext } from '../../../src/index.js'
-import type { TestCluster } from '../../../src/subpaths/testing.js'
+import { type Cluster, dispatch, message, on, text, type Unit, type UnitContext } from '../../../src/node/index.js'
+import type { TestCluster } from '../../../src/node/subpaths/testing.js'
 
 export const ANNOUNCEMENTS = ['publish', 'route', 'tell'] as const
 export type Step = 'debit' | 'credit' | 'wait' | 'request' | 'throw' | (typeof ANNOUNCEMENTS)[number]

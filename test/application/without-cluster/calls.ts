@@ -1,6 +1,6 @@
 /** Records each call, its outcome and the processes that ran it, and checks the guarantees that hold under any fault. */
 import { expect } from 'vitest'
-import { isSkeinError } from '../../../src/index.js'
+import { isSkeinError } from '../../../src/node/index.js'
 
 export interface Call {
   readonly id: number

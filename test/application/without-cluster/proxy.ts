@@ -1,5 +1,5 @@
 /** A TCP proxy on the in-memory network. As real ones do, it accepts a connection before it has reached a backend. */
-import type { Address } from '../../../src/core/model/address.js'
+import type { Address } from '../../../src/base/address.js'
 import type { MemoryHost } from '../../../src/transport/memory/memory-host.js'
 import type { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import type { MemoryStream, StreamHandler } from '../../../src/transport/memory/memory-stream.js'

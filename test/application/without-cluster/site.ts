@@ -9,10 +9,10 @@ import {
   type MessageTransport,
   message,
   type Router,
-} from '../../../src/index.js'
+} from '../../../src/node/index.js'
 import { ROUTING_STRATEGIES } from '../../../src/messaging/routing/strategy.js'
-import { sleep } from '../../../src/time/delays.js'
-import { pick, randomInteger } from '../../../src/time/random.js'
+import { sleep } from '../../../src/base/time/delays.js'
+import { pick, randomInteger } from '../../../src/base/time/random.js'
 import { addressOf, Directory, type World } from '../../messaging/instances/world.js'
 import { Calls } from './calls.js'
 import { TcpProxy } from './proxy.js'

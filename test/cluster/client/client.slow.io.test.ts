@@ -1,7 +1,7 @@
 /** A cluster client against real nodes on loopback. */
 import { inspect } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { formatAddress } from '../../../src/core/model/address.js'
+import { formatAddress } from '../../../src/base/address.js'
 import {
   type Cluster,
   type ConnectOptions,
@@ -12,9 +12,9 @@ import {
   manual,
   message,
   text,
-} from '../../../src/index.js'
+} from '../../../src/node/index.js'
 import { pack } from '../../../src/messaging/broadcast/protocol.js'
-import { memoryNetwork } from '../../../src/subpaths/testing.js'
+import { memoryNetwork } from '../../../src/node/subpaths/testing.js'
 import { reserveAddress } from '../../support/ports.js'
 import { Authority } from '../../transport/tls-certificates.js'
 

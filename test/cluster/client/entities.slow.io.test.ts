@@ -1,16 +1,16 @@
 /** A client that addresses sharded entities. */
 
 import { expect, test } from 'vitest'
-import { ShardRouter } from '../../../src/client/shard-router.js'
+import { ShardRouter } from '../../../src/node/client/shard-router.js'
 import {
   type Cluster,
   type ClusterClient,
   connectCluster,
   joinCluster,
   keepMajority,
-} from '../../../src/index.js'
-import { silent } from '../../../src/options/network.js'
-import { systemClock } from '../../../src/time/clock.js'
+} from '../../../src/node/index.js'
+import { silent } from '../../../src/transport/network-options.js'
+import { systemClock } from '../../../src/base/time/clock.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 test('a client reaches entities, and follows them when their host leaves', async () => {

@@ -1,8 +1,8 @@
 /** A client's member list lags behind the cluster, so its routers can choose a member that has begun to leave. */
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { connectWithEnvironment } from '../../../src/client/connect-cluster.js'
-import { CLIENT_LIMITS } from '../../../src/client/limits.js'
-import { type Router, text } from '../../../src/index.js'
+import { connectWithEnvironment } from '../../../src/node/client/connect-cluster.js'
+import { CLIENT_LIMITS } from '../../../src/node/client/limits.js'
+import { type Router, text } from '../../../src/node/index.js'
 import { lower } from '../../services/units/scripted-node.js'
 import { errorOf } from '../../support/errors.js'
 import { sourcesOn, testCluster } from '../../support/test-cluster.js'

@@ -1,5 +1,5 @@
 // A client process that sends requests for each message from its parent, and reports the outcomes.
-import { connectCluster, text } from '../../../dist/index.js'
+import { connectCluster, text } from '../../../dist/node/index.js'
 
 const client = await connectCluster({ name: 'shop', contacts: process.argv[2], timeoutMs: 60_000 })
 const router = client.router('worker')

@@ -1,6 +1,6 @@
 /** A client whose members all crash, and restart at their addresses. */
 import { describe, expect, test } from 'vitest'
-import { type Cluster, connectCluster, joinCluster, keepMajority, message } from '../../../src/index.js'
+import { type Cluster, connectCluster, joinCluster, keepMajority, message } from '../../../src/node/index.js'
 import { reserveAddress } from '../../support/ports.js'
 
 const who = message<void, string>('who')

@@ -1,6 +1,6 @@
 /** A client's router connects before its first call. */
 import { expect, test } from 'vitest'
-import { connectCluster, joinCluster, manual } from '../../../src/index.js'
+import { connectCluster, joinCluster, manual } from '../../../src/node/index.js'
 import { waitFor } from '../../support/wait.js'
 import { NATIVE_MISSING } from '../support.js'
 

@@ -1,7 +1,7 @@
 /** Produces detector statistics for heartbeats with given delays. */
 
 import type { Observed } from '../../../src/cluster/detection/delay-history.js'
-import { DetectionTally } from '../../../src/detectors/detection-tally.js'
+import { DetectionTally } from '../../../src/transport/detectors/detection-tally.js'
 
 export const TIMES = { intervalMs: 300, silenceMs: 950, outageMs: 2000 }
 

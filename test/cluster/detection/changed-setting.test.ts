@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { DetectionController } from '../../../src/cluster/detection/controller.js'
 import { resolveOptions } from '../../../src/cluster/options/resolve.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { HeartbeatOptions, PeerStatus } from '../../../src/transport/transport.js'
 import { FakeLink } from './beats.js'
 

@@ -1,6 +1,6 @@
 /** `heartbeat.freezeToleranceMs` in a whole cluster. */
 import { expect, it } from 'vitest'
-import { describeOptions, keepMajority } from '../../../src/index.js'
+import { describeOptions, keepMajority } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const heartbeat = { freezeToleranceMs: 10_000 }

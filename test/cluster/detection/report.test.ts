@@ -3,7 +3,7 @@ import { FalsePositiveCounter } from '../../../src/cluster/detection/false-posit
 import { accuracyOf, linksSeen, shadowQuality } from '../../../src/cluster/detection/report.js'
 import { detectionFigures, detectionText } from '../../../src/cluster/detection/report-text.js'
 import { eventText } from '../../../src/cluster/text/events.js'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import type { PeerStatus } from '../../../src/transport/transport.js'
 import { FakeLink } from './beats.js'
 

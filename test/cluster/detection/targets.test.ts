@@ -3,7 +3,7 @@ import type { DetectionInfeasibleError } from '../../../src/cluster/detection/in
 import type { MemberOptions } from '../../../src/cluster/options/member-options.js'
 import { resolveOptions } from '../../../src/cluster/options/resolve.js'
 import { configurationOf } from '../../../src/cluster/options/shared-config.js'
-import { PhiAkkaDetector } from '../../../src/detectors/phi-akka.js'
+import { PhiAkkaDetector } from '../../../src/transport/detectors/phi-akka.js'
 
 function resolve(given: Partial<MemberOptions>) {
   return resolveOptions({ name: 'orders', listen: '127.0.0.1:7355', ...given }, () => true)

@@ -5,7 +5,7 @@ import {
   REPAIR_AFTER_MS,
   VERDICT_AFTER_MS,
 } from '../../../src/cluster/detection/tuner.js'
-import { configure, type Network, type Terms } from '../../../src/detectors/quality/configurator.js'
+import { configure, type Network, type Terms } from '../../../src/transport/detectors/quality/configurator.js'
 
 const targets = { detectWithinMs: 1000, mistakesPerNodeDay: 0.1, bytesPerSecond: 10_000 }
 const terms: Terms = {

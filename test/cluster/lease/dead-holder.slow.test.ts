@@ -1,6 +1,6 @@
 /** Under `leaseMajority`, a majority waits for a dead holder's lease, but not beyond the removal margin. */
 import { expect, it } from 'vitest'
-import { leaseMajority } from '../../../src/index.js'
+import { leaseMajority } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { virtualLease } from '../../support/virtual-lease.js'
 

@@ -11,7 +11,7 @@ import {
   LEASE_LOG_BYTES_LONG,
   LEASE_LOG_BYTES_MAX,
 } from '../../../src/cluster/lease/lease-log.js'
-import { type MachineClock, machineClock } from '../../../src/platform/host-clock.js'
+import { type MachineClock, machineClock } from '../../../src/base/platform/host-clock.js'
 import { folderForTest } from '../../support/folders.js'
 
 let folder: string

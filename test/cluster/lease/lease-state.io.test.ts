@@ -8,7 +8,7 @@ import { LeaseState } from '../../../src/cluster/lease/lease-state.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
 import { downingStrategy } from '../../../src/cluster/options/check-downing.js'
 import { leaseMajority } from '../../../src/cluster/options/lease-majority.js'
-import { type MachineClock, machineClock } from '../../../src/platform/host-clock.js'
+import { type MachineClock, machineClock } from '../../../src/base/platform/host-clock.js'
 import { folderForTest } from '../../support/folders.js'
 
 const ignore = () => {}

@@ -1,6 +1,6 @@
 /** Leaves and rolling restarts while another member has failed. All times are virtual. */
 import { describe, expect, test } from 'vitest'
-import { type Cluster, keepMajority, manual } from '../../../src/index.js'
+import { type Cluster, keepMajority, manual } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const statuses = (node: Cluster) => node.members.map(({ status }) => status)

@@ -1,7 +1,7 @@
 /** F5: a copied `dataDir`, and the moves that resemble one. */
 import { expect, it } from 'vitest'
 import { isCopy } from '../../../src/cluster/founding/copied-disk.js'
-import { keepMajority } from '../../../src/index.js'
+import { keepMajority } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const at = (host: number) => ({ host: `10.0.0.${host}`, port: 1 })

@@ -1,6 +1,6 @@
 /** Exceptions of application code on nodes without a logger. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { type Cluster, connectCluster, joinCluster } from '../../../src/index.js'
+import { type Cluster, connectCluster, joinCluster } from '../../../src/node/index.js'
 import { ExceptionWarnings } from '../../../src/messaging/exception-warnings.js'
 import { createTransport } from '../../../src/node/create-transport.js'
 import { testCluster } from '../../support/test-cluster.js'

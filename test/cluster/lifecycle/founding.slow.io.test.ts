@@ -1,6 +1,6 @@
 /** The founding rules that depend on real handshakes and name resolution. */
 import { expect, it } from 'vitest'
-import { joinCluster, keepMajority } from '../../../src/index.js'
+import { joinCluster, keepMajority } from '../../../src/node/index.js'
 import { reservePorts } from '../../support/ports.js'
 
 const SECRET = 'the secret of this cluster'

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { type Cluster, keepMajority, manual, text } from '../../../src/index.js'
-import type { TestCluster, TestNodeOptions } from '../../../src/subpaths/testing.js'
+import { type Cluster, keepMajority, manual, text } from '../../../src/node/index.js'
+import type { TestCluster, TestNodeOptions } from '../../../src/node/subpaths/testing.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { record } from './support.js'
 

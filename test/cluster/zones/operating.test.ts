@@ -1,7 +1,7 @@
 import { Registry } from 'prom-client'
 import { expect, it } from 'vitest'
 import { clusterFacts } from '../../../src/cli/operate/explain-lines.js'
-import { manual } from '../../../src/index.js'
+import { manual } from '../../../src/node/index.js'
 import { collectCluster } from '../../../src/operate/metrics/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 

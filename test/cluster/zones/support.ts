@@ -1,5 +1,5 @@
-import type { Cluster } from '../../../src/index.js'
-import type { TestCluster } from '../../../src/subpaths/testing.js'
+import type { Cluster } from '../../../src/node/index.js'
+import type { TestCluster } from '../../../src/node/subpaths/testing.js'
 
 export const ZONES = ['a', 'b', 'c']
 

@@ -6,8 +6,8 @@ import { createInterface } from 'node:readline'
 import { text } from 'node:stream/consumers'
 import { fileURLToPath } from 'node:url'
 import { expect, test } from 'vitest'
-import { formatAddress } from '../../../src/core/model/address.js'
-import { joinCluster, keepMajority } from '../../../src/index.js'
+import { formatAddress } from '../../../src/base/address.js'
+import { joinCluster, keepMajority } from '../../../src/node/index.js'
 
 const EXAMPLE = fileURLToPath(new URL('../../../examples/graceful-shutdown.mjs', import.meta.url))
 

@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { message } from '../../../src/index.js'
+import { message } from '../../../src/node/index.js'
 import { type Service, servicesOf, sourceOf } from './services.js'
 
 /** Other members may learn of a change slightly later than the test's own member. */

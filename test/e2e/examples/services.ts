@@ -7,8 +7,8 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import ts from 'typescript'
 import { expect, onTestFinished } from 'vitest'
-import { formatAddress } from '../../../src/core/model/address.js'
-import { type Cluster, joinCluster, keepMajority } from '../../../src/index.js'
+import { formatAddress } from '../../../src/base/address.js'
+import { type Cluster, joinCluster, keepMajority } from '../../../src/node/index.js'
 import { folderForFile } from '../../support/folders.js'
 
 const ROOT = fileURLToPath(new URL('../../..', import.meta.url))

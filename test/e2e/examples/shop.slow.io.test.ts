@@ -7,7 +7,7 @@ import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
-import { createTransport, message } from '../../../src/index.js'
+import { createTransport, message } from '../../../src/node/index.js'
 import { folderForTest } from '../../support/folders.js'
 import { Authority } from '../../transport/tls-certificates.js'
 

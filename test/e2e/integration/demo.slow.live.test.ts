@@ -1,7 +1,7 @@
 /** Runs the whole demo with real processes. Checks its steps and outcomes, but not its timings. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { STEP_NAMES, type Summary } from '../../../src/cli/demo/report.js'
+import { STEP_NAMES, type Summary } from '../../../src/lab/commands/demo/report.js'
 import { SkeinProcess } from '../../cli/process.js'
 
 interface DemoLine {

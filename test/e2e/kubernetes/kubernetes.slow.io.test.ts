@@ -5,7 +5,7 @@ import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 
 import { type AgentFlags, agentCommand } from '../../../src/cli/agent-command.js'
 import { RUNTIME_LIMITS } from '../../../src/cluster/limits.js'
 import { kubernetesDiscovery } from '../../../src/discovery/index.js'
-import { joinCluster, keepMajority } from '../../../src/index.js'
+import { joinCluster, keepMajority } from '../../../src/node/index.js'
 import { type ManagementServer, openManagement } from '../../../src/operate/management/index.js'
 import { HAS_IPV6, KubernetesApi } from '../../discovery/kubernetes-api.js'
 import { ROOT } from '../../repo/source/tree.js'

@@ -8,11 +8,11 @@ const load = (path) => import(pathToFileURL(`${settings.build}/${path}`))
 
 // Some modules read these limits when they load, so the library is imported afterwards.
 if (settings.retentionMs !== undefined) {
-  const { MACHINE_DEFAULTS } = await load('core/model/settings.js')
+  const { MACHINE_DEFAULTS } = await load('membership/model/settings.js')
   const { DIRECTORY_LIMITS } = await load('services/directory/limits.js')
   MACHINE_DEFAULTS.tombstoneKeepMs = DIRECTORY_LIMITS.removedKeepMs = settings.retentionMs
 }
-export const skein = await load('index.js')
+export const skein = await load('node/index.js')
 
 export const MESSAGES = Object.fromEntries(
   ['write', 'read', 'arm', 'discard', 'echo', 'callBack', 'news', 'job'].map((name) => [

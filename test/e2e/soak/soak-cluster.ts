@@ -5,7 +5,7 @@
  */
 import { readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { formatAddress } from '../../../src/core/model/address.js'
+import { formatAddress } from '../../../src/base/address.js'
 import { reserveAddress } from '../../support/ports.js'
 import { waitFor } from '../../support/wait.js'
 import { Child, type Progress } from './child.js'

@@ -8,7 +8,7 @@ import { addQuality, Quality } from '../../../src/lab/accuracy/replay/quality.js
 import { exponential } from '../../../src/lab/accuracy/trace/distributions.js'
 import { independentLoss } from '../../../src/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../src/time/random.js'
+import { createRandom } from '../../../src/base/time/random.js'
 
 const INTERVAL_MS = 1000
 const LOSS = 0.01

@@ -1,6 +1,6 @@
 /** The conclusion of a benchmark run, and the options recommended for a trace. */
 import { describe, expect, it } from 'vitest'
-import { sentenceLines } from '../../../src/cli/accuracy/conclusion-lines.js'
+import { sentenceLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
 import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
 import { inputOf, settingsAnswer } from '../../../src/lab/accuracy/conclusion/settings-answer.js'
 import { edgeOutageNotes, withEndedOutage } from '../../../src/lab/accuracy/replay/edge-outages.js'

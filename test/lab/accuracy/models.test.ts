@@ -13,7 +13,7 @@ import {
   type StallModel,
 } from '../../../src/lab/accuracy/trace/stalls.js'
 import { type LinkPlan, synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../src/time/random.js'
+import { createRandom } from '../../../src/base/time/random.js'
 
 const LOST = Number.POSITIVE_INFINITY
 const PLAN: LinkPlan = {

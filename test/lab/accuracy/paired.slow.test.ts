@@ -11,7 +11,7 @@ import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
 import { sameZone } from '../../../src/lab/accuracy/trace/delay.js'
 import { independentLoss } from '../../../src/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../src/time/random.js'
+import { createRandom } from '../../../src/base/time/random.js'
 import { result } from './fixed-results.js'
 
 /** A timeout with its own random error of up to `noiseMs` after each heartbeat. */

@@ -1,5 +1,5 @@
 import { describe, expect, test } from 'vitest'
-import { detectorNamed } from '../../../src/detectors/catalogue.js'
+import { detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 import { acceptedBeats } from '../../../src/lab/accuracy/replay/beats.js'
 import { freshnessPoints, readingsOf } from '../../../src/lab/accuracy/replay/freshness.js'
 import { type ObserverClock, pausingClock } from '../../../src/lab/accuracy/replay/observer-clock.js'

@@ -5,7 +5,7 @@ import {
   qualityAt,
   REFERENCE_CURVES,
 } from '../../../bench/membership/accuracy/reference-points.mjs'
-import { type DetectorSettings, detectorNamed } from '../../../src/detectors/catalogue.js'
+import { type DetectorSettings, detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { recordedLinks } from '../../../src/lab/accuracy/replay/recorded.js'
 

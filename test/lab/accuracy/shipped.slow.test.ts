@@ -1,6 +1,6 @@
 /** The models of the systems as shipped, and the advice that follows from their results. */
 import { describe, expect, it } from 'vitest'
-import { conclusionLines } from '../../../src/cli/accuracy/conclusion-lines.js'
+import { conclusionLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
 import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
 import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
 import { runExperiment, type Setting } from '../../../src/lab/accuracy/protocols/experiment.js'

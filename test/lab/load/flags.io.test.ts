@@ -2,8 +2,8 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { configOf, type LoadConfig, type LoadFlags } from '../../../src/cli/load/flags.js'
-import { loadCommand } from '../../../src/cli/load/load-command.js'
+import { configOf, type LoadConfig, type LoadFlags } from '../../../src/lab/commands/load/flags.js'
+import { loadCommand } from '../../../src/lab/commands/load/load-command.js'
 import { folderForFile } from '../../support/folders.js'
 
 const folder = folderForFile()

@@ -1,7 +1,7 @@
 /** Convergence and false positives, as derived from node events. */
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { Observer } from '../../../src/lab/load/observer.js'
 import { aMember } from '../../support/members.js'
 

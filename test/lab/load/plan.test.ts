@@ -1,6 +1,6 @@
 /** Scenario parsing, process layout and capacity checks. */
 import { describe, expect, it } from 'vitest'
-import { isSkeinError } from '../../../src/errors.js'
+import { isSkeinError } from '../../../src/base/errors.js'
 import { type Capacity, checkCapacity, NEEDS, processesNeeded } from '../../../src/lab/load/capacity.js'
 import { addedProcesses, layOut, seedsIn } from '../../../src/lab/load/layout.js'
 import { readScenarios, SCENARIO_USAGES } from '../../../src/lab/load/scenarios.js'

@@ -1,6 +1,6 @@
 /** The work counts that the load test and the simulator share. */
 import { describe, expect, it } from 'vitest'
-import { workLines } from '../../../src/cli/work-lines.js'
+import { workLines } from '../../../src/lab/commands/work-lines.js'
 import { workBetween, workPerNode } from '../../../src/lab/report/work-per-node.js'
 import { LargeCluster } from '../../../src/lab/sim/large-cluster.js'
 import { Simulation } from '../../../src/lab/sim/simulation.js'

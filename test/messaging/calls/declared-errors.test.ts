@@ -1,7 +1,7 @@
 /** The options `errors` and `output` of a message type. The contract of callers has their basic rows. */
 import { describe, expect, expectTypeOf, it } from 'vitest'
 import { z } from 'zod'
-import { dispatch, type MessageType, message, on, text } from '../../../src/index.js'
+import { dispatch, type MessageType, message, on, text } from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { World } from '../instances/world.js'

@@ -1,7 +1,7 @@
 /** Any number of calls can wait for one signal, with one listener. */
 import { getEventListeners } from 'node:events'
 import { describe, expect, it, vi } from 'vitest'
-import { forgetAbort, whenAborted } from '../../../src/options/signals.js'
+import { forgetAbort, whenAborted } from '../../../src/base/options/signals.js'
 
 describe.each([1, 2, 3])('a signal with %i tasks', (count) => {
   function watched() {

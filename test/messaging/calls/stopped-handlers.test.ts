@@ -1,7 +1,7 @@
 /** Which errors of handlers a member and a transport report, in their log and their metrics. */
 import { once } from 'node:events'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { type Cluster, dispatch, type HandlerContext, message, on } from '../../../src/index.js'
+import { type Cluster, dispatch, type HandlerContext, message, on } from '../../../src/node/index.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
 import { scrape } from '../../operate/metrics/scrape.js'
 import { testCluster } from '../../support/test-cluster.js'

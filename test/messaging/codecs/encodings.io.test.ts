@@ -3,7 +3,7 @@ import { deepStrictEqual } from 'node:assert'
 import { serialize } from 'node:v8'
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { json, message } from '../../../src/index.js'
+import { json, message } from '../../../src/node/index.js'
 import { ends } from '../live-ends.js'
 
 const nested = (depth: number): unknown => (depth === 0 ? 0 : new Set([nested(depth - 1)]))

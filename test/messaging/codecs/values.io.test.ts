@@ -5,7 +5,7 @@ import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { z } from 'zod'
 import { lineOf } from '../../../src/cli/call/encodings.js'
-import { type Cluster, dispatch, json, jsonCodec, message, on } from '../../../src/index.js'
+import { type Cluster, dispatch, json, jsonCodec, message, on } from '../../../src/node/index.js'
 import { ToolNodes } from '../../services/topics/support.js'
 import { ends, gate, WAYS } from '../live-ends.js'
 

@@ -16,7 +16,7 @@ import {
   on,
   type Peer,
   type RequestOptions,
-} from '../../../src/index.js'
+} from '../../../src/node/index.js'
 
 /** How a caller differs from `cluster.request` and `cluster.send`. Any other difference is a bug. */
 export interface Differences {

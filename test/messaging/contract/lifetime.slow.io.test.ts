@@ -1,6 +1,6 @@
 /** The rows of the contract of callers that need new nodes for each caller, because interceptors change and callers go. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import type { HandlerContext } from '../../../src/index.js'
+import type { HandlerContext } from '../../../src/node/index.js'
 import { codeOf } from '../../support/errors.js'
 import { CALLERS, type CallerName, type Differences, inspect, startCallers, work } from './callers.js'
 

@@ -6,7 +6,7 @@ import {
   type MessageTransport,
   message,
   type Sender,
-} from '../../../src/index.js'
+} from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { startProxy } from '../../support/tcp-proxy.js'
 import { waitFor } from '../../support/wait.js'

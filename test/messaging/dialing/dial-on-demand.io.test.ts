@@ -2,7 +2,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { MessageTransport } from '../../../src/messaging/message-transport.js'
 import { type CreateTransportOptions, createTransport } from '../../../src/node/create-transport.js'
-import { systemClock } from '../../../src/time/clock.js'
+import { systemClock } from '../../../src/base/time/clock.js'
 import { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import type { TransportOptions } from '../../../src/transport/transport.js'
 

@@ -1,6 +1,6 @@
 /** Only a transport's own dial binds a name to a process. On the in-memory network, with both control planes. */
 import { describe, expect, it } from 'vitest'
-import { type CreateTransportOptions, message, type Sender } from '../../../src/index.js'
+import { type CreateTransportOptions, message, type Sender } from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { addressOf, ENGINES, World, work } from '../instances/world.js'
 

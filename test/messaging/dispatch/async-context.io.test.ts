@@ -3,7 +3,7 @@ import { AsyncLocalStorage } from 'node:async_hooks'
 import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { joinCluster, text } from '../../../src/index.js'
+import { joinCluster, text } from '../../../src/node/index.js'
 import { ends, gate, WAYS } from '../live-ends.js'
 
 const tenant = new AsyncLocalStorage<string>()
@@ -83,7 +83,7 @@ describe('on one node', () => {
 
 it('the clean context is empty even if skein is first loaded inside a request', async () => {
   const script = `const tenant = new (require('node:async_hooks').AsyncLocalStorage)()
-    const { inCleanContext } = tenant.run('x', () => require('./dist/platform/async-context.js'))
+    const { inCleanContext } = tenant.run('x', () => require('./dist/base/platform/async-context.js'))
     inCleanContext(() => String(tenant.getStore()))`
   expect((await promisify(execFile)(process.execPath, ['-p', script])).stdout).toBe('undefined\n')
 })

@@ -1,7 +1,7 @@
 /** On a real event loop, every kind of delivery lets the loop turn during a burst, and keeps its order. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { connectCluster } from '../../../src/client/connect-cluster.js'
-import { type Cluster, joinCluster, jsonCodec, text, withCodec } from '../../../src/index.js'
+import { connectCluster } from '../../../src/node/client/connect-cluster.js'
+import { type Cluster, joinCluster, jsonCodec, text, withCodec } from '../../../src/node/index.js'
 import { at, NATIVE_MISSING, Nodes } from '../../cluster/support.js'
 import { waitFor } from '../../support/wait.js'
 import { ends, gate, WAYS } from '../live-ends.js'

@@ -1,7 +1,7 @@
 /** The memory limit from which the outbox budget follows. A test cannot enter a container, so it stubs Node's answer. */
 import { totalmem } from 'node:os'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { memoryLimitBytes } from '../../../src/platform/memory-limit.js'
+import { memoryLimitBytes } from '../../../src/base/platform/memory-limit.js'
 
 it.each([
   [2000, 2000],

@@ -1,6 +1,6 @@
 /** What many streams and departed peers may keep in memory. */
 import { expect, it } from 'vitest'
-import { createTransport } from '../../../src/index.js'
+import { createTransport } from '../../../src/node/index.js'
 import { waitFor } from '../../support/wait.js'
 import { never, range, trio } from './support.js'
 

@@ -1,6 +1,6 @@
 /** The back-pressure of routers over several members. */
 import { describe, expect, it } from 'vitest'
-import { type Cluster, manual } from '../../../src/index.js'
+import { type Cluster, manual } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const ROW = new Uint8Array(16_000)

@@ -1,7 +1,7 @@
 /** A session acknowledges only finished work. */
 import { describe, expect, it } from 'vitest'
-import { message } from '../../../src/index.js'
-import type { TestClusterOptions } from '../../../src/subpaths/testing.js'
+import { message } from '../../../src/node/index.js'
+import type { TestClusterOptions } from '../../../src/node/subpaths/testing.js'
 import { never, range, trio } from './support.js'
 
 const job = message<number, void>('job')

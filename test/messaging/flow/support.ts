@@ -1,6 +1,6 @@
 import { onTestFinished } from 'vitest'
-import type { DeadLetter } from '../../../src/index.js'
-import type { TestClusterOptions } from '../../../src/subpaths/testing.js'
+import type { DeadLetter } from '../../../src/node/index.js'
+import type { TestClusterOptions } from '../../../src/node/subpaths/testing.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 /** Three members in virtual time, and the dead letters of the first two. */

@@ -1,8 +1,8 @@
 /** A transport's router and `shutdown()` on real sockets. */
 import { describe, expect, it, onTestFinished } from 'vitest'
-import type { Address } from '../../../src/core/model/address.js'
+import type { Address } from '../../../src/base/address.js'
 import { withNotes } from '../../../src/discovery/endpoint-notes.js'
-import { type CreateTransportOptions, createTransport, message } from '../../../src/subpaths/transport.js'
+import { type CreateTransportOptions, createTransport, message } from '../../../src/node/subpaths/transport.js'
 import { errorOf } from '../../support/errors.js'
 import { reserveAddress } from '../../support/ports.js'
 import { startProxy } from '../../support/tcp-proxy.js'

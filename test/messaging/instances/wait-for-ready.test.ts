@@ -1,6 +1,6 @@
 /** The router option `waitForReady`, in virtual time. */
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { manual, text } from '../../../src/index.js'
+import { manual, text } from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { addressOf, Directory, pages, World, work } from './world.js'

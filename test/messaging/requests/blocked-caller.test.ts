@@ -1,6 +1,6 @@
 /** A caller whose event loop was blocked reads its sockets before it blames a peer. */
 import { expect, it } from 'vitest'
-import { type Cluster, text } from '../../../src/index.js'
+import { type Cluster, text } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { LaneWorld } from '../../transport/data/lane-world.js'
 import { addEndpoint } from '../endpoint-world.js'

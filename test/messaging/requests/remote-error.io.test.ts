@@ -3,9 +3,9 @@
 import { inspect } from 'node:util'
 import { expect, it } from 'vitest'
 import { z } from 'zod'
-import { isSkeinError, message } from '../../../src/index.js'
+import { isSkeinError, message } from '../../../src/node/index.js'
 import { remoteCause } from '../../../src/messaging/remote-error.js'
-import { nodesOf } from '../../frameworks/support.js'
+import { nodesOf } from '../../integrations/frameworks/support.js'
 import { errorOf } from '../../support/errors.js'
 import { ends } from '../live-ends.js'
 

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { ShortLivedMap } from '../../../src/platform/short-lived-map.js'
+import { ShortLivedMap } from '../../../src/base/platform/short-lived-map.js'
 
 it('keeps the entries and the order of a Map, also while a loop deletes some', () => {
   const [map, model] = [new ShortLivedMap<number, number>(), new Map<number, number>()]

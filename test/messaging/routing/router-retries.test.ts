@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { SkeinErrorCode } from '../../../src/errors.js'
+import type { SkeinErrorCode } from '../../../src/base/errors.js'
 import { UnsentError } from '../../../src/messaging/failures.js'
 import { ROUTING_LIMITS } from '../../../src/messaging/routing/limits.js'
 import { ANSWER, failure, member, RouterRig, settle } from './router-support.js'

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { MEMBER_STATUSES } from '../../../src/core/model/model.js'
+import { MEMBER_STATUSES } from '../../../src/membership/model/model.js'
 import { ROUTING_LIMITS } from '../../../src/messaging/routing/limits.js'
 import { resolveRouterOptions } from '../../../src/messaging/routing/router-options.js'
 import { ANSWER, failure, member, RouterRig, settle, stateOf } from './router-support.js'

@@ -2,7 +2,7 @@
 import { stat } from 'node:fs/promises'
 import { setImmediate, setTimeout } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
-import { createTransport, text } from '../../../src/index.js'
+import { createTransport, text } from '../../../src/node/index.js'
 
 it.each(['auto', 'net'] as const)(
   'timers, files and other peers are served during endless requests: %s',

@@ -1,7 +1,7 @@
 /** Makes a simulated socket behave like one of the addon: it has a stage, and gathers writes. */
 import { isAscii } from 'node:buffer'
-import { afterMicrotasks } from '../../../src/time/microtasks.js'
-import type { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { afterMicrotasks } from '../../../src/base/time/microtasks.js'
+import type { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import {
   EVENT_INDEX,
   EVENT_OWES_ACK,

@@ -1,6 +1,6 @@
 /** Each condition under which a routed request, its options and a typed handler take the straight path. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { SkeinError } from '../../../src/errors.js'
+import { SkeinError } from '../../../src/base/errors.js'
 import { hasOnlyTimeout } from '../../../src/messaging/call-options.js'
 import { message } from '../../../src/messaging/codecs/message-type.js'
 import { requestChannel } from '../../../src/messaging/requests/request-tracing.js'

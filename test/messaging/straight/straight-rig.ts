@@ -1,6 +1,6 @@
 /** One endpoint whose peer is played by the test, frame by frame. It logs all that the endpoint does. */
 import { expect, it } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import type { InternalRequestOptions } from '../../../src/messaging/call-options.js'
 import { message } from '../../../src/messaging/codecs/message-type.js'
 import type { ResolvedMessagingOptions } from '../../../src/messaging/options.js'

@@ -8,7 +8,7 @@ import {
   on,
   type Router,
   type TypedStream,
-} from '../../../src/index.js'
+} from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 
 function types(node: Cluster, router: Router): void {

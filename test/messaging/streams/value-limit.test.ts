@@ -1,6 +1,6 @@
 /** `messageBytesMax` bounds every value that a node sends or accepts. */
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { type Cluster, dispatch, jsonCodec, message, on, withCodec } from '../../../src/index.js'
+import { type Cluster, dispatch, jsonCodec, message, on, withCodec } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const LIMIT = 128 * 1024

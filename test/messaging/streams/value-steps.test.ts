@@ -2,7 +2,7 @@
 import { createHook } from 'node:async_hooks'
 import { once } from 'node:events'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { message } from '../../../src/index.js'
+import { message } from '../../../src/node/index.js'
 import { ValueChunks } from '../../../src/messaging/codecs/value-chunks.js'
 import { ValueReader } from '../../../src/messaging/codecs/value-reader.js'
 import { chunkOf } from '../../../src/messaging/streams/value-writing.js'

@@ -1,6 +1,6 @@
 /** A member with a certificate calls a service without a cluster. */
 import { expect, it } from 'vitest'
-import { text } from '../../../src/index.js'
+import { text } from '../../../src/node/index.js'
 import { Authority } from '../../transport/tls-certificates.js'
 import { CARRIERS, listen, memberWith, patient, transportWith } from './nodes.js'
 

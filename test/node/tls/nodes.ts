@@ -5,8 +5,8 @@ import {
   createTransport,
   type JoinOptions,
   joinCluster,
-} from '../../../src/index.js'
-import { silent } from '../../../src/options/network.js'
+} from '../../../src/node/index.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 
 export const listen = '127.0.0.1:0'

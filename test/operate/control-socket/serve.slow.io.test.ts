@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { leaveCommand } from '../../../src/cli/operate/leave-command.js'
-import { serveControl } from '../../../src/index.js'
+import { serveControl } from '../../../src/node/index.js'
 import { ask, follow } from '../../../src/operate/control-socket/client.js'
 import { socketPaths } from '../../../src/operate/control-socket/socket-file.js'
 import { Nodes } from '../../cluster/support.js'

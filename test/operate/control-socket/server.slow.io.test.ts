@@ -1,7 +1,7 @@
 import { existsSync, statSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import type { ClusterState } from '../../../src/core/model/model.js'
+import type { ClusterState } from '../../../src/membership/model/model.js'
 import { ask, follow } from '../../../src/operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../../src/operate/control-socket/limits.js'
 import { aMember, aState } from '../../support/members.js'

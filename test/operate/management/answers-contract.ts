@@ -2,7 +2,7 @@
 import { Counter, Registry } from 'prom-client'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
-import { formatAddress } from '../../../src/core/model/address.js'
+import { formatAddress } from '../../../src/base/address.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
 import { Nodes, recordingLogger } from '../../cluster/support.js'
 import { waitFor } from '../../support/wait.js'

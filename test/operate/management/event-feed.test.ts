@@ -5,7 +5,7 @@ import { EVENT_CHANNEL, EventHub } from '../../../src/cluster/events/hub.js'
 import { ErrorBoundary } from '../../../src/operate/management/error-boundary.js'
 import { type Medium, SharedEventFeed, type Subscriber } from '../../../src/operate/management/event-feed.js'
 import { MANAGEMENT_LIMITS } from '../../../src/operate/management/limits.js'
-import { silent } from '../../../src/options/network.js'
+import { silent } from '../../../src/transport/network-options.js'
 
 const UID = '0000000000000001'
 const hub = new EventHub({ cluster: 'feed', nodeId: 'n1', uid: UID, logger: silent })

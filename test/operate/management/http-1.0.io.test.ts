@@ -2,7 +2,7 @@
 import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
-import { joinCluster } from '../../../src/index.js'
+import { joinCluster } from '../../../src/node/index.js'
 import { serveManagement } from '../../../src/operate/management/index.js'
 
 test('the default server answers a health check over HTTP/1.0', async () => {

@@ -8,7 +8,7 @@ import {
   joinCluster,
   keepMajority,
   serveControl,
-} from '../../../src/index.js'
+} from '../../../src/node/index.js'
 import { QUICK } from '../../cluster/support.js'
 import { folderForFile } from '../../support/folders.js'
 import { reserveAddress, reservePorts } from '../../support/ports.js'

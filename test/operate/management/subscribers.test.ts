@@ -14,7 +14,7 @@ import {
   WebSocketSubscriber,
 } from '../../../src/operate/management/hosts/http-subscribers.js'
 import { MANAGEMENT_LIMITS } from '../../../src/operate/management/limits.js'
-import { silent } from '../../../src/options/network.js'
+import { silent } from '../../../src/transport/network-options.js'
 
 let feed: SharedEventFeed
 beforeEach(() => {

@@ -7,7 +7,7 @@ import { isMainThread, parentPort, Worker } from 'node:worker_threads'
 const [kind, folder, ...ports] = process.argv.slice(2)
 
 async function join() {
-  const { joinCluster } = await import('../../../dist/index.js')
+  const { joinCluster } = await import('../../../dist/node/index.js')
   const { serveManagement } = await import('../../../dist/operate/management/index.js')
   const node = await joinCluster({ name: 'workers', listen: '127.0.0.1:0', transport: 'net' })
   return { node, serve: (port, host) => serveManagement(node, { listen: `127.0.0.1:${port}`, host }) }

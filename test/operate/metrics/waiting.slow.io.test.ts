@@ -1,7 +1,7 @@
 /** The metrics of a node that has not joined yet. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { staticDiscovery } from '../../../src/discovery/index.js'
-import { type JoinOptions, joinCluster, keepMajority } from '../../../src/index.js'
+import { type JoinOptions, joinCluster, keepMajority } from '../../../src/node/index.js'
 import { areInstalled, Programs } from '../../e2e/kubernetes/programs.js'
 import { reservePorts } from '../../support/ports.js'
 import { figure, scrape } from './scrape.js'

@@ -1,7 +1,7 @@
 /** What a transport without a cluster logs and reports about its instances, in virtual time. */
 import { MeterProvider, MetricReader } from '@opentelemetry/sdk-metrics'
 import { expect, it } from 'vitest'
-import { type CreateTransportOptions, type MessageTransport, message } from '../../../src/index.js'
+import { type CreateTransportOptions, type MessageTransport, message } from '../../../src/node/index.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
 import { meterCluster } from '../../../src/operate/otel/meter-cluster.js'
 import { addressOf, Directory, namesOf, World, work } from '../../messaging/instances/world.js'

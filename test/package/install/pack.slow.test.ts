@@ -49,7 +49,7 @@ describe('the tarball', () => {
     const paths = packed.files.map(({ path }) => path)
     for (const path of [
       'dist/entries/index.js',
-      'dist/types/index.d.ts',
+      'dist/types/node/index.d.ts',
       'dist/cli/main.js',
       'README.md',
       'docs/reference/api/README.md',

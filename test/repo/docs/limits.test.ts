@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it } from 'vitest'
-import { CORE_LIMITS } from '../../../src/core/model/limits.js'
+import { CORE_LIMITS } from '../../../src/membership/model/limits.js'
 import { ROOT } from '../source/tree.js'
 
 const SIZES: Readonly<Record<string, number>> = {

@@ -2,7 +2,7 @@
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { resolveBootstrapOptions } from '../../../src/bootstrap/options.js'
+import { resolveBootstrapOptions } from '../../../src/discovery/bootstrap/options.js'
 import { describeOptions } from '../../../src/cluster/options/describe.js'
 import { staticDiscovery } from '../../../src/discovery/static.js'
 import { ROOT } from '../source/tree.js'

@@ -24,10 +24,10 @@ beforeEach(() => {
     cpSync(join(ROOT, path), join(tree, path), { recursive: true })
   }
   symlinkSync(join(ROOT, 'node_modules'), join(tree, 'node_modules'))
-  mkdirSync(join(tree, 'src/cli'), { recursive: true })
-  writeFileSync(join(tree, 'src/index.ts'), `export { a } from './a.js'\n`)
+  mkdirSync(join(tree, 'src/node'), { recursive: true })
+  writeFileSync(join(tree, 'src/node/index.ts'), `export { a } from '../a.js'\n`)
   writeFileSync(join(tree, 'src/a.ts'), 'export const a = 1\n')
-  writeFileSync(join(tree, 'src/cli/main.ts'), '#!/usr/bin/env node\nexport const main = 1\n')
+  writeFileSync(join(tree, 'src/main.ts'), '#!/usr/bin/env node\nexport const main = 1\n')
 })
 
 function build(part: string | undefined, environment: NodeJS.ProcessEnv = {}) {
@@ -55,11 +55,11 @@ test('TypeScript: builds, does nothing when nothing is stale, and follows the so
     }).stdout.toString(),
   ).toBe('1\n')
 
-  rmSync(dist('index.js'))
+  rmSync(dist('node/index.js'))
   expect(build('ts').status).toBe(0)
-  expect(existsSync(dist('index.js'))).toBe(true)
+  expect(existsSync(dist('node/index.js'))).toBe(true)
 
-  writeFileSync(join(tree, 'src/index.ts'), 'export const b = 2\n')
+  writeFileSync(join(tree, 'src/node/index.ts'), 'export const b = 2\n')
   rmSync(join(tree, 'src/a.ts'))
   expect(build('ts').status).toBe(0)
   expect(['a.js', 'a.js.map', 'a.d.ts'].filter((path) => existsSync(dist(path)))).toEqual([])

@@ -14,8 +14,9 @@ const MACHINE_PATH = new RegExp(`(?<![\\w.])/(${['root', 'work', 'home/\\w+', 'U
 
 /** Folders that must be deterministic. */
 const PURE = [
-  'src/core',
-  'src/detectors',
+  'src/membership',
+  'src/transport/detectors',
+  'src/lab/detectors',
   'src/services/authority/protocol',
   'src/services/standby/protocol',
   'src/services/units/allocation',

@@ -150,7 +150,7 @@ describe('TypeScript', () => {
 
   test('the rule sees type imports, re-exports and dynamic imports', () => {
     const text = `import type { A } from '../cluster/a.js'\nexport { b } from './b.js'\nconst c = import('node:fs')\n`
-    expect(importsOf('src/core/x.ts', text)).toEqual(['cluster/a', 'core/b', 'node:'])
+    expect(importsOf('src/membership/x.ts', text)).toEqual(['cluster/a', 'core/b', 'node:'])
   })
 })
 

@@ -5,8 +5,8 @@ import { sourceFiles } from './tree.js'
 const PREVIOUS_RELEASE = 'src/wire/previous-release.ts'
 
 const READERS_OF_STORED_DATA: readonly string[] = [
-  'src/core/merge/cluster-identity.ts',
-  'src/core/model/settings.ts',
+  'src/membership/merge/cluster-identity.ts',
+  'src/membership/model/settings.ts',
   'src/messaging/values/structured.ts',
   'src/services/authority/codec.ts',
   'src/services/authority/protocol/record.ts',
@@ -20,7 +20,7 @@ const READERS_OF_STORED_DATA: readonly string[] = [
 ]
 
 /** It names the versions of other packages. */
-const OTHER_PACKAGES = 'src/frameworks/versions.ts'
+const OTHER_PACKAGES = 'src/integrations/frameworks/versions.ts'
 
 const VERSION = /(?<![\d.])0\.[1-9]\d?\.\d(?!\.?\d)/
 const IN_WORDS =

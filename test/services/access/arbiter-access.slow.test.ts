@@ -1,7 +1,7 @@
 /** Members that lack their arbiter (X1, X2). All times are virtual. */
 import { expect, test } from 'vitest'
-import { type Arbiter, keepMajority } from '../../../src/index.js'
-import { memoryArbiter } from '../../../src/subpaths/testing.js'
+import { type Arbiter, keepMajority } from '../../../src/node/index.js'
+import { memoryArbiter } from '../../../src/node/subpaths/testing.js'
 import { deploy } from '../authority/deployment.js'
 
 const refuse = () => Promise.reject(new Error('connection refused'))

@@ -1,6 +1,6 @@
 /** Members that lack their snapshot store (X1, X3). All times are virtual. */
 import { expect, onTestFinished, test } from 'vitest'
-import type { Cluster } from '../../../src/index.js'
+import type { Cluster } from '../../../src/node/index.js'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 import type { ObjectStore, StoredObject } from '../../../src/services/snapshots/object/object-store.js'
 import { testCluster } from '../../support/test-cluster.js'

@@ -1,7 +1,7 @@
 /** Leases that an external arbiter backs (A9). All times are virtual. */
 import { expect, test } from 'vitest'
-import { type Arbiter, keepMajority, manual } from '../../../src/index.js'
-import { memoryArbiter } from '../../../src/subpaths/testing.js'
+import { type Arbiter, keepMajority, manual } from '../../../src/node/index.js'
+import { memoryArbiter } from '../../../src/node/subpaths/testing.js'
 import { deploy } from './deployment.js'
 
 const downing = keepMajority({ stableAfterMs: 7000 })

@@ -1,7 +1,7 @@
 /** Real nodes in virtual time that run a singleton and take locks, and record who holds what. */
 import { expect } from 'vitest'
-import type { Cluster } from '../../../src/index.js'
-import type { TestCluster, TestClusterOptions } from '../../../src/subpaths/testing.js'
+import type { Cluster } from '../../../src/node/index.js'
+import type { TestCluster, TestClusterOptions } from '../../../src/node/subpaths/testing.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 interface Holding {

@@ -1,7 +1,7 @@
 /** If any member has a disk, only those members count, for downing and for leases (Q8, V1). All times are virtual. */
 import { expect, test } from 'vitest'
-import { type Cluster, keepMajority, keepOldest } from '../../../src/index.js'
-import { memoryArbiter, type TestClusterOptions } from '../../../src/subpaths/testing.js'
+import { type Cluster, keepMajority, keepOldest } from '../../../src/node/index.js'
+import { memoryArbiter, type TestClusterOptions } from '../../../src/node/subpaths/testing.js'
 import { DISKS, deploy } from './deployment.js'
 
 const NO_DISK = { dataDir: false } as const

@@ -1,8 +1,8 @@
 /** A process that exits gives up its lease (R8), unless another member has just failed (R9). All times are virtual. */
 import { expect, test } from 'vitest'
-import { type Cluster, dispatch, manual, message, on } from '../../../src/index.js'
-import { memoryArbiter } from '../../../src/subpaths/testing.js'
-import { exitProcess } from '../../../src/test-cluster/test-process.js'
+import { type Cluster, dispatch, manual, message, on } from '../../../src/node/index.js'
+import { memoryArbiter } from '../../../src/node/subpaths/testing.js'
+import { exitProcess } from '../../../src/node/test-cluster/test-process.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { DISKS, deploy } from './deployment.js'
 

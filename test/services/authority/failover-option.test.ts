@@ -1,7 +1,7 @@
 /** The option `failoverAfterMs`. All times are virtual. */
 import { expect, test } from 'vitest'
-import { describeOptions, type JoinOptions, manual, optionsFromEnv } from '../../../src/index.js'
-import { memoryArbiter } from '../../../src/subpaths/testing.js'
+import { describeOptions, type JoinOptions, manual, optionsFromEnv } from '../../../src/node/index.js'
+import { memoryArbiter } from '../../../src/node/subpaths/testing.js'
 import { DISKS, deploy } from './deployment.js'
 
 const FAST = { detection: { detectWithinMs: 1000 }, failoverAfterMs: 2500 }

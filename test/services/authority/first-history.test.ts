@@ -1,8 +1,8 @@
 /** When a first history may start: D1, D4, D6 and U1 in docs/internals/rules.md. All times are virtual. */
 import { describe, expect, test, vi } from 'vitest'
-import { type Cluster, dispatch, manual, message, on } from '../../../src/index.js'
-import { memoryArbiter } from '../../../src/subpaths/testing.js'
-import { DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
+import { type Cluster, dispatch, manual, message, on } from '../../../src/node/index.js'
+import { memoryArbiter } from '../../../src/node/subpaths/testing.js'
+import { DiskInMemory } from '../../../src/node/test-cluster/memory-storage.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const next = message<void, number>('next')

@@ -1,6 +1,6 @@
 /** When work waits, and when a new history starts (G2, A7, A8). All times are virtual. */
 import { expect, test } from 'vitest'
-import { type Cluster, keepMajority } from '../../../src/index.js'
+import { type Cluster, keepMajority } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { DISKS, deploy } from './deployment.js'
 

@@ -1,7 +1,7 @@
 /** The failure of one member delays only its own work (G4, V1 to V3, R1 to R3). All times are virtual. */
 import { expect, test } from 'vitest'
-import { type Cluster, keepMajority } from '../../../src/index.js'
-import { memoryArbiter } from '../../../src/subpaths/testing.js'
+import { type Cluster, keepMajority } from '../../../src/node/index.js'
+import { memoryArbiter } from '../../../src/node/subpaths/testing.js'
 import { DISKS, deploy } from './deployment.js'
 
 const downing = keepMajority({ stableAfterMs: 7000 })

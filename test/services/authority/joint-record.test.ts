@@ -1,6 +1,6 @@
 /** Voters fail between the two commits of a change of voters (A4). The test ends each index copy. */
 import { expect, test, vi } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
 import { type AuthorityRecord, holdersOf } from '../../../src/services/authority/protocol/record.js'
 import { aMember } from '../../support/members.js'

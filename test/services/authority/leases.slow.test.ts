@@ -1,6 +1,6 @@
 /** Leases and failover within one history (G1, G3). All times are virtual. */
 import { expect, test } from 'vitest'
-import { keepMajority, keepOldest } from '../../../src/index.js'
+import { keepMajority, keepOldest } from '../../../src/node/index.js'
 import { cronCoordinator } from '../../../src/services/locks/cron.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { DISKS, deploy } from './deployment.js'

@@ -1,5 +1,5 @@
 /** Authority machines whose network and disks take no time. */
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
 import type {
   AuthorityInput,

@@ -3,13 +3,13 @@
  * Only the seeds can then bring the two sides together. All times are virtual.
  */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../src/index.js'
-import { silent } from '../../../src/options/network.js'
-import { DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
-import type { TestCluster, TestNodeOptions } from '../../../src/test-cluster/test-cluster.js'
-import { testNetwork } from '../../../src/test-cluster/test-network.js'
-import { TestProcess, type TestWorld } from '../../../src/test-cluster/test-process.js'
-import { TestTime } from '../../../src/test-cluster/test-time.js'
+import type { Cluster } from '../../../src/node/index.js'
+import { silent } from '../../../src/transport/network-options.js'
+import { DiskInMemory } from '../../../src/node/test-cluster/memory-storage.js'
+import type { TestCluster, TestNodeOptions } from '../../../src/node/test-cluster/test-cluster.js'
+import { testNetwork } from '../../../src/node/test-cluster/test-network.js'
+import { TestProcess, type TestWorld } from '../../../src/node/test-cluster/test-process.js'
+import { TestTime } from '../../../src/node/test-cluster/test-time.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { sourcesOn } from '../../support/test-cluster.js'
 

@@ -1,6 +1,6 @@
 /** D4: beyond loopback, exclusive work needs a memory. Each node is alone, so it dials no address. */
 import { expect, test } from 'vitest'
-import { type JoinOptions, joinCluster } from '../../../src/index.js'
+import { type JoinOptions, joinCluster } from '../../../src/node/index.js'
 import { folderForFile } from '../../support/folders.js'
 
 const logger = { debug() {}, info() {}, warn() {}, error() {} }

@@ -5,7 +5,7 @@
  * record under the basic rules.
  */
 import { expect, test } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import {
   decodeMessage,
   decodeState,
@@ -25,8 +25,8 @@ import {
   compareRecords,
   holdersOf,
 } from '../../../src/services/authority/protocol/record.js'
-import { createRandom } from '../../../src/time/random.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { createRandom } from '../../../src/base/time/random.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { uidOf } from '../../support/members.js'
 
 const LEASE_MS = 1000

@@ -1,12 +1,12 @@
 /** A process that restarts with its `dataDir` waits for no lease. All times are virtual. */
 import { expect, onTestFinished, test } from 'vitest'
-import { dispatch, message, on } from '../../../src/index.js'
-import { DefaultLogger } from '../../../src/options/default-logger.js'
-import type { TestCluster } from '../../../src/subpaths/testing.js'
-import { DiskInMemory } from '../../../src/test-cluster/memory-storage.js'
-import { testNetwork } from '../../../src/test-cluster/test-network.js'
-import { TestProcess } from '../../../src/test-cluster/test-process.js'
-import { TestTime } from '../../../src/test-cluster/test-time.js'
+import { dispatch, message, on } from '../../../src/node/index.js'
+import { DefaultLogger } from '../../../src/base/options/default-logger.js'
+import type { TestCluster } from '../../../src/node/subpaths/testing.js'
+import { DiskInMemory } from '../../../src/node/test-cluster/memory-storage.js'
+import { testNetwork } from '../../../src/node/test-cluster/test-network.js'
+import { TestProcess } from '../../../src/node/test-cluster/test-process.js'
+import { TestTime } from '../../../src/node/test-cluster/test-time.js'
 import { sourcesOn, testCluster } from '../../support/test-cluster.js'
 
 const PROMPT_MS = 2000

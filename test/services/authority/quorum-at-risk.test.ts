@@ -1,6 +1,6 @@
 /** So many members leave that the others are no quorum (V2). All times are virtual. */
 import { expect, test } from 'vitest'
-import { dispatch, message, on } from '../../../src/index.js'
+import { dispatch, message, on } from '../../../src/node/index.js'
 import type { Context } from '../../../src/services/authority/protocol/context.js'
 import type { AuthorityEffect } from '../../../src/services/authority/protocol/machine-io.js'
 import type { Status } from '../../../src/services/authority/protocol/messages.js'

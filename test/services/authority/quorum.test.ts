@@ -1,6 +1,6 @@
 /** The quorums of V3, over all subsets of seven voters. */
 import { expect, test } from 'vitest'
-import { keepMajority, keepOldest, keepReferee, staticQuorum } from '../../../src/index.js'
+import { keepMajority, keepOldest, keepReferee, staticQuorum } from '../../../src/node/index.js'
 import { isQuorumOfSet, MAJORITY, quorumRuleOf } from '../../../src/services/authority/protocol/quorum.js'
 import { ISOLATING_RULES, type Voter } from '../../../src/services/authority/protocol/record.js'
 

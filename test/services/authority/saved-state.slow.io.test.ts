@@ -9,8 +9,8 @@ import {
   joinCluster,
   keepMajority,
   manual,
-} from '../../../src/index.js'
-import { memoryArbiter } from '../../../src/subpaths/testing.js'
+} from '../../../src/node/index.js'
+import { memoryArbiter } from '../../../src/node/subpaths/testing.js'
 import { folderForTest } from '../../support/folders.js'
 
 const text = (bytes: Uint8Array | undefined) => Buffer.from(bytes ?? []).toString()

@@ -1,6 +1,6 @@
 /** Voters that are stalled, misconfigured or refusing at an awkward moment. All times are virtual. */
 import { expect, test, vi } from 'vitest'
-import { keepMajority, manual } from '../../../src/index.js'
+import { keepMajority, manual } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { DISKS, deploy } from './deployment.js'
 

@@ -5,7 +5,7 @@
 import { queryObjects } from 'node:v8'
 import { expect, it } from 'vitest'
 import { Incarnation } from '../../../src/cluster/lifecycle/incarnation.js'
-import type { MemberEntry, PresenceEntry } from '../../../src/core/model/model.js'
+import type { MemberEntry, PresenceEntry } from '../../../src/membership/model/model.js'
 import { MessagingEndpoint } from '../../../src/messaging/endpoint.js'
 import { DepartedMembers } from '../../../src/services/directory/departed-members.js'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'

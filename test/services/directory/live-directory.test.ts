@@ -1,6 +1,6 @@
 /** The directory between its cluster, its disk and its listeners. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { decodeMessage, encodeMessage } from '../../../src/services/directory/codec.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { RecordMap } from '../../../src/services/directory/record-map.js'

@@ -1,6 +1,6 @@
 /** Real nodes: the directory spreads, and a nodeId stays with its owner. */
 import { afterEach, expect, test } from 'vitest'
-import { type Cluster, createTransport, type JoinOptions, joinCluster } from '../../../src/index.js'
+import { type Cluster, createTransport, type JoinOptions, joinCluster } from '../../../src/node/index.js'
 import { encodeMessage } from '../../../src/services/directory/codec.js'
 import { QUICK } from '../../cluster/support.js'
 import { folderForTest } from '../../support/folders.js'

@@ -1,6 +1,6 @@
 /** Boundary cases of the directory's parsers. */
 import { expect, it } from 'vitest'
-import { CORE_LIMITS } from '../../../src/core/model/limits.js'
+import { CORE_LIMITS } from '../../../src/membership/model/limits.js'
 import { decodeMessage, plainRecord, readRecord } from '../../../src/services/directory/codec.js'
 import { fieldsOf, readImpostor, readNodeRecord } from '../../../src/services/directory/known-node.js'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'

@@ -1,5 +1,5 @@
 /** A scripted node among numbered members. */
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { uidOf } from '../../support/members.js'
 import { member, ScriptedNode } from '../units/scripted-node.js'
 

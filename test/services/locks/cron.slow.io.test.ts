@@ -1,7 +1,7 @@
 /** The coordinator under the real `node-cron`: in one process, and as the example in several. */
 import cron from 'node-cron'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { manual } from '../../../src/index.js'
+import { manual } from '../../../src/node/index.js'
 import { cronCoordinator } from '../../../src/services/locks/index.js'
 import { type Service, servicesOf, sourceOf } from '../../e2e/examples/services.js'
 import { testCluster } from '../../support/test-cluster.js'

@@ -1,6 +1,6 @@
 /** Locks and elections follow the deadline and the cancellation of their `parent`. */
 import { describe, expect, it } from 'vitest'
-import { type Cluster, dispatch, type HandlerContext, message, on } from '../../../src/index.js'
+import { type Cluster, dispatch, type HandlerContext, message, on } from '../../../src/node/index.js'
 import { codeOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { silent } from '../../../src/options/network.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { codeOf, errorOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
 

@@ -1,6 +1,6 @@
 /** What `withLock` reports if its lock is lost, or only its signal aborts, while the task runs. */
 import { expect, onTestFinished, test } from 'vitest'
-import { keepMajority, type Lock } from '../../../src/index.js'
+import { keepMajority, type Lock } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const LOST = { code: 'ERR_SKEIN_FENCED', retryable: false, result: 'sold' }

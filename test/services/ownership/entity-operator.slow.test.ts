@@ -1,7 +1,7 @@
 /** `cluster.operator.entities(name)` on whole nodes in virtual time. */
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
-import { type Cluster, dispatch, message, on } from '../../../src/index.js'
+import { type Cluster, dispatch, message, on } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const add = message<number, number>('add')

@@ -1,8 +1,8 @@
 /** Every member names the message types that mostly fail, although nobody collects metrics. */
 import { expect, it } from 'vitest'
-import { type Cluster, dispatch, message, on } from '../../../src/index.js'
+import { type Cluster, dispatch, message, on } from '../../../src/node/index.js'
 import { meterOf } from '../../../src/operate/metrics/metered-node.js'
-import { nodesOf } from '../../frameworks/support.js'
+import { nodesOf } from '../../integrations/frameworks/support.js'
 
 const price = message<boolean, number>('price')
 const findPrice = (fails: boolean) => (fails ? Promise.reject(new Error('no database')) : 7)

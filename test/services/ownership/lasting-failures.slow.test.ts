@@ -1,7 +1,7 @@
 /** Each lasting failure shows in `explain`, the headline and the metrics, also on a gateway, until it ends. */
 import { expect, onTestFinished, test } from 'vitest'
 import { clusterFacts } from '../../../src/cli/operate/explain-lines.js'
-import { type Cluster, dispatch, message, on } from '../../../src/index.js'
+import { type Cluster, dispatch, message, on } from '../../../src/node/index.js'
 import { ClusterView } from '../../../src/operate/management/dashboard/view/cluster-view.js'
 import { headline } from '../../../src/operate/management/dashboard/view/headline.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'

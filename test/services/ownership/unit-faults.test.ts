@@ -1,7 +1,7 @@
 /** Operators see which entities cannot load, and which handlers hang. */
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
-import { type Cluster, dispatch, message, on } from '../../../src/index.js'
+import { type Cluster, dispatch, message, on } from '../../../src/node/index.js'
 import { MeteredMember } from '../../../src/operate/metrics/reading.js'
 import { UNITS } from '../../../src/operate/metrics/units.js'
 import { testCluster } from '../../support/test-cluster.js'

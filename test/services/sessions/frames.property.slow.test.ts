@@ -1,7 +1,7 @@
 /** Arbitrary input from a peer is parsed or rejected, and never corrupts a session. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { isSkeinError } from '../../../src/errors.js'
+import { isSkeinError } from '../../../src/base/errors.js'
 import { areEntries, EntryReader, writeEntry } from '../../../src/services/sessions/entries.js'
 import {
   type Ack,

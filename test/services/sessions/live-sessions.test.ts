@@ -1,7 +1,7 @@
 /** The cluster events that sessions consume and emit. */
 
 import { expect, it, vi } from 'vitest'
-import { SkeinError } from '../../../src/errors.js'
+import { SkeinError } from '../../../src/base/errors.js'
 import { withRetry } from '../../../src/messaging/flow/session-retry.js'
 import { helloFrame, readFrame, welcomeFrame } from '../../../src/services/sessions/frames.js'
 import { sessionsOn } from '../../../src/services/sessions/live-sessions.js'

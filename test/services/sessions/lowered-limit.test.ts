@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { silent } from '../../../src/options/network.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 test('an outbox names the limit that its stored message needs, and delivers it under that limit', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { AwakeTime } from '../../../src/time/awake-time.js'
+import { AwakeTime } from '../../../src/base/time/awake-time.js'
 import { ScriptedNode } from '../units/scripted-node.js'
 
 test('time counts while the process runs, from each start until its end', async () => {

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test } from 'vitest'
-import { dispatch, message, on } from '../../../src/index.js'
+import { dispatch, message, on } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const add = message<void, number>('add')

@@ -1,6 +1,6 @@
 /** The store and the object backend under failures and races. */
 import { describe, expect, test, vi } from 'vitest'
-import { InvalidOptionError } from '../../../src/options/invalid-option.js'
+import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
 import { FencedStore } from '../../../src/services/snapshots/fenced-store.js'
 import { folderOf } from '../../../src/services/snapshots/format/file-names.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'

@@ -1,6 +1,6 @@
 /** Claims and saves in a large cluster with leases, where the coordinator reads and writes the index. */
 import { expect, test } from 'vitest'
-import { keepMajority } from '../../../src/index.js'
+import { keepMajority } from '../../../src/node/index.js'
 import type { Authority } from '../../../src/services/authority/authority.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'

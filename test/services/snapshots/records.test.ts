@@ -1,7 +1,7 @@
 /** The holder index, and the validation of snapshot metadata. */
 import { crc32 } from 'node:zlib'
 import { describe, expect, test, vi } from 'vitest'
-import type { Affiliation } from '../../../src/core/model/model.js'
+import type { Affiliation } from '../../../src/membership/model/model.js'
 import { claimFile, folderOf, parseClaimFile } from '../../../src/services/snapshots/format/file-names.js'
 import { readRecord } from '../../../src/services/snapshots/format/metadata.js'
 import {

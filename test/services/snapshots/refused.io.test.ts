@@ -1,7 +1,7 @@
 /** Replica placement, and claims that a partitioned owner has missed. */
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import type { MemberStatus } from '../../../src/core/model/model.js'
+import type { MemberStatus } from '../../../src/membership/model/model.js'
 import { DiskBackend } from '../../../src/services/snapshots/disk/disk-backend.js'
 import { AvoidedDisks } from '../../../src/services/snapshots/replication/avoided-disks.js'
 import { inOrder } from '../../../src/services/snapshots/replication/placement.js'

@@ -1,7 +1,7 @@
 /** Claims, saves and discards with failed disks, failed members and later claims. */
 import { describe, expect, test, vi } from 'vitest'
-import type { DowningStrategy } from '../../../src/core/model/downing-strategy.js'
-import type { Member } from '../../../src/core/model/model.js'
+import type { DowningStrategy } from '../../../src/membership/model/downing-strategy.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import type { Authority } from '../../../src/services/authority/authority.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { json } from '../../../src/services/snapshots/replication/replica-server.js'

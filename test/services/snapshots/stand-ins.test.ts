@@ -1,6 +1,6 @@
 /** P7: the races between a seal and a save, and the appointments that must not count. */
 import { describe, expect, test, vi } from 'vitest'
-import { keepMajority } from '../../../src/index.js'
+import { keepMajority } from '../../../src/node/index.js'
 import type { Authority } from '../../../src/services/authority/authority.js'
 import { HolderChanges } from '../../../src/services/snapshots/replication/holder-changes.js'
 import { json, WIRE_TOPICS } from '../../../src/services/snapshots/replication/replica-server.js'

@@ -1,6 +1,6 @@
 /** How a real node reports a full or damaged external store. */
 import { expect, onTestFinished, test } from 'vitest'
-import { joinCluster } from '../../../src/index.js'
+import { joinCluster } from '../../../src/node/index.js'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 import { makeObjects } from './objects.js'
 import { bytes, owner } from './store-contract.js'

@@ -3,7 +3,7 @@
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { keepMajority } from '../../../src/index.js'
+import { keepMajority } from '../../../src/node/index.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
 import { folderForTest } from '../../support/folders.js'

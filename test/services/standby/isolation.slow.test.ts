@@ -1,7 +1,7 @@
 /** The failure of one member delays only its own units and locks (G4, B1 to B4). All times are virtual. */
 import { describe, expect, test } from 'vitest'
-import { type Cluster, type EntityFactory, keepMajority, manual } from '../../../src/index.js'
-import { memoryArbiter, type TestClusterOptions } from '../../../src/subpaths/testing.js'
+import { type Cluster, type EntityFactory, keepMajority, manual } from '../../../src/node/index.js'
+import { memoryArbiter, type TestClusterOptions } from '../../../src/node/subpaths/testing.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const SHARDS = 10

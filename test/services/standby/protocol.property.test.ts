@@ -11,7 +11,7 @@ import {
   type StandbyEffect,
 } from '../../../src/services/standby/protocol/messages.js'
 import { Primary } from '../../../src/services/standby/protocol/primary.js'
-import { createRandom } from '../../../src/time/random.js'
+import { createRandom } from '../../../src/base/time/random.js'
 
 const PLACES: readonly Place[] = ['a', 'b', 'c', 'd'].map((uid, index) => ({
   uid,

@@ -1,7 +1,7 @@
 /** Each node can tell which units and locks wait, for what and for how long. All times are virtual. */
 import { expect, test } from 'vitest'
 import { clusterFacts } from '../../../src/cli/operate/explain-lines.js'
-import { type Cluster, keepMajority } from '../../../src/index.js'
+import { type Cluster, keepMajority } from '../../../src/node/index.js'
 import { ClusterView } from '../../../src/operate/management/dashboard/view/cluster-view.js'
 import { findings } from '../../../src/operate/management/dashboard/view/findings.js'
 import { testCluster } from '../../support/test-cluster.js'

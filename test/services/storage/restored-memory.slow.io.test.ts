@@ -2,7 +2,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { joinCluster } from '../../../src/node/join-cluster.js'
-import { silent } from '../../../src/options/network.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { diskSnapshots } from '../../../src/services/snapshots/disk/disk-snapshots.js'
 import { folderForTest } from '../../support/folders.js'
 

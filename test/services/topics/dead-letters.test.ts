@@ -1,6 +1,6 @@
 /** Lost publications are reported under the application's topic. All times are virtual. */
 import { expect, test } from 'vitest'
-import { silent } from '../../../src/options/network.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 test('every lost publication names its topic, and the log sums them up', async () => {

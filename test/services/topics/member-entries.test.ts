@@ -1,6 +1,6 @@
 /** The limits, publication and cleanup of member entries. */
 import { describe, expect, it, vi } from 'vitest'
-import { InvalidOptionError } from '../../../src/options/invalid-option.js'
+import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
 import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
 import { MemberEntries } from '../../../src/services/topics/member-entries.js'
 import { uidOf } from '../../support/members.js'

@@ -10,7 +10,7 @@ import { message } from '../../../src/messaging/codecs/message-type.js'
 import type { Cluster } from '../../../src/node/skein-node.js'
 import type { Undelivered } from '../../../src/services/sessions/ports.js'
 import { SERVICE_LIMITS } from '../../../src/services/topics/limits.js'
-import { Deferred } from '../../../src/time/deferred.js'
+import { Deferred } from '../../../src/base/time/deferred.js'
 import { WAIT_MS, waitFor } from '../../support/wait.js'
 import { ToolNodes } from './support.js'
 

@@ -1,7 +1,7 @@
 /** A cluster of allocation machines. Messages arrive, and units start and stop, without delay. The oldest
  * member coordinates, and a lease ends with its membership. */
-import { makeUid } from '../../../src/core/model/address.js'
-import type { ClusterEvent, ClusterState, Member } from '../../../src/core/model/model.js'
+import { makeUid } from '../../../src/base/address.js'
+import type { ClusterEvent, ClusterState, Member } from '../../../src/membership/model/model.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
 import type { AllocationEffect, AllocationInput } from '../../../src/services/units/allocation/machine-io.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'

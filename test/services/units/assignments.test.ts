@@ -1,6 +1,6 @@
 /** The coordinator's report requests and assignments. */
 import { describe, expect, test } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { Coordinator } from '../../../src/services/units/allocation/coordinator.js'
 import type {
   AllocationEffect,

@@ -1,7 +1,7 @@
 /** Allocation messages survive a round trip, and malformed input is rejected. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { makeUid } from '../../../src/core/model/address.js'
+import { makeUid } from '../../../src/base/address.js'
 import type { AllocationMessage } from '../../../src/services/units/allocation/machine-io.js'
 import { decodeAllocation, encodeAllocation } from '../../../src/services/units/io/codec.js'
 import { wireJson } from './wire-json.js'

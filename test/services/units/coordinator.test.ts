@@ -1,6 +1,6 @@
 /** The coordinator over time: exhausted terms and cluster merges. */
 import { expect, test } from 'vitest'
-import type { ClusterState, Member } from '../../../src/core/model/model.js'
+import type { ClusterState, Member } from '../../../src/membership/model/model.js'
 import { lastFence } from '../../../src/services/units/allocation/fencing-token.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
 import type { AllocationEffect, Term } from '../../../src/services/units/allocation/machine-io.js'

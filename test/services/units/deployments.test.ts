@@ -1,6 +1,6 @@
 /** Hung user code, changed shard counts and proxies, on whole nodes in virtual time. */
 import { expect, test } from 'vitest'
-import type { Cluster, ShardedOptions } from '../../../src/index.js'
+import type { Cluster, ShardedOptions } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const never = () => new Promise<never>(() => {})

@@ -1,6 +1,6 @@
 /** Where units go after a failure. */
 import { expect, test } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { AllocationCluster } from './allocation-cluster.js'

@@ -2,8 +2,8 @@
 
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { makeUid } from '../../../src/core/model/address.js'
-import type { ClusterState } from '../../../src/core/model/model.js'
+import { makeUid } from '../../../src/base/address.js'
+import type { ClusterState } from '../../../src/membership/model/model.js'
 import {
   fencingToken,
   firstFence,

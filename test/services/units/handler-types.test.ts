@@ -9,7 +9,7 @@ import {
   message,
   on,
   withCodec,
-} from '../../../src/index.js'
+} from '../../../src/node/index.js'
 
 type Verdict = { ok: true; left: number } | { ok: false; why: 'rate' | 'quota' }
 interface Counter {

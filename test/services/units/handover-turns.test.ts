@@ -1,6 +1,6 @@
 /** H1: the shards of a node stop in turns. */
 import { expect, test } from 'vitest'
-import type { Cluster, Sharded } from '../../../src/index.js'
+import type { Cluster, Sharded } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 interface Program {

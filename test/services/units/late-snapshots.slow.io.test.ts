@@ -1,7 +1,7 @@
 /** Members that bring a snapshot before a unit has first saved. */
 import { expect, test, vi } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
-import { type Cluster, manual } from '../../../src/index.js'
+import type { Member } from '../../../src/membership/model/model.js'
+import { type Cluster, manual } from '../../../src/node/index.js'
 import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { onMemberArrival } from '../../../src/services/units/lifecycle/late-snapshots.js'

@@ -1,6 +1,6 @@
 /** Leaving members hand off their units without a failover delay. */
 import { afterEach, test } from 'vitest'
-import { type Cluster, joinCluster, manual } from '../../../src/index.js'
+import { type Cluster, joinCluster, manual } from '../../../src/node/index.js'
 import type { Sharded } from '../../../src/services/units/sharding/sharded.js'
 import { waitFor } from '../../support/wait.js'
 

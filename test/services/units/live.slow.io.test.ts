@@ -1,6 +1,6 @@
 /** Units on real nodes. */
 import { describe, expect, test } from 'vitest'
-import { type Cluster, keepMajority } from '../../../src/index.js'
+import { type Cluster, keepMajority } from '../../../src/node/index.js'
 import type { HostOptions } from '../../../src/services/units/host.js'
 import { waitFor } from '../../support/wait.js'
 import { realNodes } from './real-nodes.js'

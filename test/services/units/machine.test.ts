@@ -1,7 +1,7 @@
 /** One member's allocation machine. The test plays the other members. */
 import { describe, expect, test } from 'vitest'
-import { makeUid } from '../../../src/core/model/address.js'
-import type { Member } from '../../../src/core/model/model.js'
+import { makeUid } from '../../../src/base/address.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { fencingToken } from '../../../src/services/units/allocation/fencing-token.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
 import type { AllocationInput, AllocationMessage } from '../../../src/services/units/allocation/machine-io.js'

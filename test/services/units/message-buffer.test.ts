@@ -9,7 +9,7 @@ import {
   type UnitMessage,
 } from '../../../src/services/units/delivery/message-buffer.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 
 const at = (uid: string, mark = 1): UnitLocation => ({ isOpen: true, uid, mark })
 const away = (uid: string, mark = 1): UnitLocation => ({ isOpen: false, obstacle: 'unreachable', uid, mark })

@@ -1,7 +1,7 @@
 /** A handler on a leaving node awaits an entity elsewhere, which in turn calls back into the same shard. */
 import { once } from 'node:events'
 import { expect, test } from 'vitest'
-import { type Cluster, type Sharded, text } from '../../../src/index.js'
+import { type Cluster, type Sharded, text } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 /** `orders` has one shard on the first node, and `stock` one on the second. */

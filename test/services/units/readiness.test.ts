@@ -1,6 +1,6 @@
 /** A node with the wrong number of shards is not ready. All times are virtual. */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../src/index.js'
+import type { Cluster } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const declare = (node: Cluster, shards: number) =>

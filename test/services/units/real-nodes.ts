@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach } from 'vitest'
-import { type Cluster, type DowningStrategy, joinCluster } from '../../../src/index.js'
+import { type Cluster, type DowningStrategy, joinCluster } from '../../../src/node/index.js'
 
 export function realNodes(name: string, downing: () => DowningStrategy) {
   const folder = mkdtempSync(join(tmpdir(), `skein-${name}-`))

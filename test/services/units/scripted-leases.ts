@@ -1,6 +1,6 @@
 /** Leases for a `ScriptedNode` without their protocol: every member has one, and the oldest that is up coordinates. */
 import { onTestFinished, vi } from 'vitest'
-import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { Authority, type LeaseUser } from '../../../src/services/authority/authority.js'
 import type { AuthorityRecord } from '../../../src/services/authority/protocol/record.js'
 import { Coordination } from '../../../src/services/coordination/coordination.js'

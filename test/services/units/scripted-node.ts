@@ -10,9 +10,9 @@ import type {
   ServiceCluster,
   ServiceRuntime,
 } from '../../../src/cluster/service-runtime.js'
-import type { FormationFacts } from '../../../src/core/founding/formation-facts.js'
-import type { ClusterState, Member } from '../../../src/core/model/model.js'
-import { SkeinError } from '../../../src/errors.js'
+import type { FormationFacts } from '../../../src/membership/founding/formation-facts.js'
+import type { ClusterState, Member } from '../../../src/membership/model/model.js'
+import { SkeinError } from '../../../src/base/errors.js'
 import { bytesFor, type Payload } from '../../../src/messaging/bytes.js'
 import { TopicTable } from '../../../src/messaging/dispatch/topics.js'
 import type {
@@ -26,13 +26,13 @@ import type {
 import { DISTANCE } from '../../../src/messaging/peers/local-reachability.js'
 import { type ListenOptions, registered } from '../../../src/messaging/registration.js'
 import { ShutdownSequence } from '../../../src/messaging/shutdown/shutdown-sequence.js'
-import { silent } from '../../../src/options/network.js'
+import { silent } from '../../../src/transport/network-options.js'
 import type {
   DirectoryRecord,
   JsonValue,
   SyncedDirectory,
 } from '../../../src/services/directory/directory.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { aMember } from '../../support/members.js'
 
 /** For `a` to `f`. */

@@ -1,7 +1,7 @@
 /** Tests that shards are spread evenly with as few moves as possible. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import type { Offer } from '../../../src/services/units/allocation/offer.js'
 import { AllocationCluster } from './allocation-cluster.js'
 

@@ -10,7 +10,7 @@ import { Drain } from '../../../src/services/units/sharding/handoff-drain.js'
 import { Entities } from '../../../src/services/units/sharding/shard.js'
 import { Turn, TurnHost } from '../../../src/services/units/turns/turn.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { entityHead } from './heads.js'
 
 export const INTERVAL_MS = 1000

@@ -1,7 +1,7 @@
 /** Entities and units on real nodes, from the sender's point of view. */
 import { expect, test } from 'vitest'
 import type { EventOf } from '../../../src/cluster/events/events.js'
-import { type Cluster, type Entity, manual, type Sharded } from '../../../src/index.js'
+import { type Cluster, type Entity, manual, type Sharded } from '../../../src/node/index.js'
 import { waitFor } from '../../support/wait.js'
 import { realNodes } from './real-nodes.js'
 

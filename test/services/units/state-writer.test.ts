@@ -6,8 +6,8 @@ import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-sto
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import { WriteBatches } from '../../../src/services/units/lifecycle/write-batches.js'
-import { systemClock } from '../../../src/time/clock.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { systemClock } from '../../../src/base/time/clock.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { settled } from './scripted-node.js'
 
 /** A store that writes when the test says so. */

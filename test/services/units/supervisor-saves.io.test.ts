@@ -1,6 +1,6 @@
 /** One supervised unit, with a store and a clock that the test controls. */
 import { describe, expect, test } from 'vitest'
-import { SkeinError } from '../../../src/errors.js'
+import { SkeinError } from '../../../src/base/errors.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
 import type { Snapshot } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'

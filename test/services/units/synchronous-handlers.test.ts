@@ -1,6 +1,6 @@
 /** Messages that arrive in one read, for units whose handlers return without a promise. */
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { type Cluster, dispatch, message, on, text, type UnitContext } from '../../../src/index.js'
+import { type Cluster, dispatch, message, on, text, type UnitContext } from '../../../src/node/index.js'
 import type { Entity } from '../../../src/services/units/sharding/entity.js'
 import { testCluster } from '../../support/test-cluster.js'
 

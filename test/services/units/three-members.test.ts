@@ -1,6 +1,6 @@
 /** One node of three, when the others leave or make conflicting offers. */
 import { expect, test } from 'vitest'
-import type { Member } from '../../../src/core/model/model.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { bytesFor, type Payload } from '../../../src/messaging/bytes.js'
 import { AllocationMachine } from '../../../src/services/units/allocation/machine.js'
 import type { AllocationInput } from '../../../src/services/units/allocation/machine-io.js'

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { connectWithEnvironment } from '../../../src/client/connect-cluster.js'
-import type { Cluster } from '../../../src/index.js'
+import { connectWithEnvironment } from '../../../src/node/client/connect-cluster.js'
+import type { Cluster } from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { sourcesOn, testCluster } from '../../support/test-cluster.js'
 

@@ -1,7 +1,7 @@
 /** Entities, singletons and jobs with a `state`, on whole nodes in virtual time. */
 import { describe, expect, expectTypeOf, it, onTestFinished } from 'vitest'
 import { z } from 'zod'
-import { type Cluster, dispatch, json, message, on, type Sharded, text } from '../../../src/index.js'
+import { type Cluster, dispatch, json, message, on, type Sharded, text } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const add = message<string, number>('cart.add')

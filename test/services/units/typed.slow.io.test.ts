@@ -9,8 +9,8 @@ import {
   message,
   text,
   type Unit,
-} from '../../../src/index.js'
-import { InvalidOptionError } from '../../../src/options/invalid-option.js'
+} from '../../../src/node/index.js'
+import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
 import { dispatch, on } from '../../../src/services/units/dispatch.js'
 import type { UnitAnswer, UnitContext } from '../../../src/services/units/unit.js'
 import { waitFor } from '../../support/wait.js'

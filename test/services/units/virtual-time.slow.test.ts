@@ -1,7 +1,7 @@
 /** Units and sessions on a `testCluster`, with the default settings that take a minute in real time. */
 import { existsSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { type Cluster, text } from '../../../src/index.js'
+import { type Cluster, text } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const NOTHING = new Uint8Array(0)

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { WriteBatches } from '../../../src/services/units/lifecycle/write-batches.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { settled } from './scripted-node.js'
 
 function batchesOf() {

@@ -1,12 +1,12 @@
 /** One planted bug for each membership rule. */
 import { vi } from 'vitest'
-import { Epochs } from '../../../src/core/convergence/epochs.js'
-import { strategyOf } from '../../../src/core/downing/by-name.js'
-import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
-import { manual } from '../../../src/core/downing/strategies/manual.js'
-import { Machine } from '../../../src/core/machine.js'
-import type { Member } from '../../../src/core/model/model.js'
-import { VotingMembers } from '../../../src/core/quorum/voting-members.js'
+import { Epochs } from '../../../src/membership/convergence/epochs.js'
+import { strategyOf } from '../../../src/membership/downing/by-name.js'
+import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
+import { Machine } from '../../../src/membership/machine.js'
+import type { Member } from '../../../src/membership/model/model.js'
+import { VotingMembers } from '../../../src/membership/quorum/voting-members.js'
 import { type Bug, dropInputs, fault, mapEffects, mapEvents, mapInputs, swapStrategy } from './bug.js'
 
 const CRASH = { faults: [fault('crash', [3])] }

@@ -1,6 +1,6 @@
 /** One planted bug for each rule about units and authority. */
 import { vi } from 'vitest'
-import { FormationTracker } from '../../../src/core/founding/formation-facts.js'
+import { FormationTracker } from '../../../src/membership/founding/formation-facts.js'
 import { Authority } from '../../../src/services/authority/authority.js'
 import { LeaseGrants } from '../../../src/services/authority/protocol/lease-grants.js'
 import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'

@@ -1,8 +1,8 @@
 /** Failure detection after a network fault. */
 import { describe, expect, it } from 'vitest'
-import { downAll } from '../../../src/core/downing/strategies/down-all.js'
-import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
-import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { downAll } from '../../../src/membership/downing/strategies/down-all.js'
+import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { ENGINES } from '../engines.js'
 

@@ -1,7 +1,7 @@
 /** Quorum steps in whole simulated nodes: the situations that they must not make worse, and their start. */
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
-import { SIZE_THRESHOLDS } from '../../../src/core/model/size-thresholds.js'
+import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
+import { SIZE_THRESHOLDS } from '../../../src/membership/model/size-thresholds.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 
 const downing = keepMajority({ stableAfterMs: 20_000 })

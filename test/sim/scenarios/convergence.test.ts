@@ -1,6 +1,6 @@
 /** Convergence and leader selection, on hand-written views. */
 import { expect, it } from 'vitest'
-import { compareAddress } from '../../../src/core/model/address.js'
+import { compareAddress } from '../../../src/base/address.js'
 import { blockersOf, leaderOf } from './one-view.js'
 
 // Akka tracks which members have seen a version; skein tracks acknowledgements of the leader's epoch.

@@ -1,12 +1,12 @@
 /** Whole clusters under each strategy. */
 import { describe, expect, it } from 'vitest'
-import { downAll } from '../../../src/core/downing/strategies/down-all.js'
-import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
-import { keepOldest } from '../../../src/core/downing/strategies/keep-oldest.js'
-import { leaseMajorityRule } from '../../../src/core/downing/strategies/lease-majority.js'
-import { staticQuorum } from '../../../src/core/downing/strategies/static-quorum.js'
-import { unsafeAutoDown } from '../../../src/core/downing/strategies/unsafe-auto-down.js'
-import type { DowningStrategy } from '../../../src/core/model/downing-strategy.js'
+import { downAll } from '../../../src/membership/downing/strategies/down-all.js'
+import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
+import { keepOldest } from '../../../src/membership/downing/strategies/keep-oldest.js'
+import { leaseMajorityRule } from '../../../src/membership/downing/strategies/lease-majority.js'
+import { staticQuorum } from '../../../src/membership/downing/strategies/static-quorum.js'
+import { unsafeAutoDown } from '../../../src/membership/downing/strategies/unsafe-auto-down.js'
+import type { DowningStrategy } from '../../../src/membership/model/downing-strategy.js'
 import { type SimNode, Simulation, type SimulationOptions } from '../../../src/lab/sim/simulation.js'
 
 const ids = (nodes: readonly SimNode[]): string => nodes.map((n) => n.nodeId).join(' ')

@@ -1,6 +1,6 @@
 /** An operator downs a hung member, and the others survive. */
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../../src/core/downing/strategies/keep-majority.js'
+import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 
 describe('a hung member that is downed', () => {

@@ -1,9 +1,9 @@
 /** Leaving and downing, and convergence while they are in progress. */
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../../src/core/downing/strategies/manual.js'
-import type { ClusterEvent } from '../../../src/core/model/model.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
+import type { ClusterEvent } from '../../../src/membership/model/model.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
-import { randomInteger } from '../../../src/time/random.js'
+import { randomInteger } from '../../../src/base/time/random.js'
 
 type Three = [SimNode, SimNode, SimNode]
 

@@ -1,7 +1,7 @@
 /** Scenarios that need a whole node, through `joinCluster` and real sockets. */
 import { afterEach, describe, expect, it } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
-import { manual } from '../../../src/core/downing/strategies/manual.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { eventTypes, NATIVE_MISSING, Nodes, nodeIds, statuses } from '../../cluster/support.js'
 import { reservePorts } from '../../support/ports.js'
 import { waitFor } from '../../support/wait.js'

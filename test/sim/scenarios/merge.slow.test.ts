@@ -4,10 +4,10 @@
  */
 
 import { describe, expect, it } from 'vitest'
-import { makeUid, NO_UID } from '../../../src/core/model/address.js'
-import type { Delta, MemberStatus } from '../../../src/core/model/model.js'
-import { deltaFor } from '../../../src/core/state/deltas.js'
-import { ReplicatedState } from '../../../src/core/state/replicated-state.js'
+import { makeUid, NO_UID } from '../../../src/base/address.js'
+import type { Delta, MemberStatus } from '../../../src/membership/model/model.js'
+import { deltaFor } from '../../../src/membership/state/deltas.js'
+import { ReplicatedState } from '../../../src/membership/state/replicated-state.js'
 import { uidOf } from './one-view.js'
 
 function stateOf(name: string): ReplicatedState {

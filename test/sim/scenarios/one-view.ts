@@ -1,13 +1,13 @@
 /** Builds one node's view by hand: members, epoch acks and suspicions. */
 
-import { Context } from '../../../src/core/context/context.js'
-import { EpochAcks } from '../../../src/core/convergence/epoch-acks.js'
-import { Epochs } from '../../../src/core/convergence/epochs.js'
-import { makeUid, NO_UID, type Uid } from '../../../src/core/model/address.js'
-import type { MemberStatus } from '../../../src/core/model/model.js'
-import type { AggregationPolicy } from '../../../src/core/model/settings.js'
-import { computeVerdicts } from '../../../src/core/reachability/aggregate.js'
-import { settingsOf } from '../../core/machines.js'
+import { Context } from '../../../src/membership/context/context.js'
+import { EpochAcks } from '../../../src/membership/convergence/epoch-acks.js'
+import { Epochs } from '../../../src/membership/convergence/epochs.js'
+import { makeUid, NO_UID, type Uid } from '../../../src/base/address.js'
+import type { MemberStatus } from '../../../src/membership/model/model.js'
+import type { AggregationPolicy } from '../../../src/membership/model/settings.js'
+import { computeVerdicts } from '../../../src/membership/reachability/aggregate.js'
+import { settingsOf } from '../../membership/machines.js'
 
 export interface OneView {
   /** `a:up b:joining`; addresses are in the order of the names. */

@@ -6,7 +6,7 @@ export const OUT_OF_SCOPE: Readonly<Record<number, string>> = {
   12: 'a new data centre is founded like a cluster, and waits for no other one',
   22: 'heartbeats are asked for by the observer: test/transport/contract/watch-contract.ts',
   25: 'no gossip crosses data centres: each node follows one member of each',
-  28: 'the detector: test/detectors/phi-akka.test.ts',
+  28: 'the detector: test/transport/detectors/phi-akka.test.ts',
   29: 'the live node has no deadline detector',
   77: 'the handshake: test/transport/contract/dialling-contract.ts',
   78: 'the handshake: test/transport/contract/refusal-contract.ts',

@@ -1,17 +1,17 @@
 /** Reliable system messages, over a network that loses, duplicates and delays them. */
 import { describe, expect, it } from 'vitest'
-import { Context } from '../../../src/core/context/context.js'
-import { SystemMessages } from '../../../src/core/leave/system-messages.js'
-import { makeUid, type Uid, type UniqueAddress } from '../../../src/core/model/address.js'
-import { CORE_LIMITS } from '../../../src/core/model/limits.js'
-import type { Effect } from '../../../src/core/model/machine-io.js'
-import type { Message } from '../../../src/core/model/messages.js'
-import type { Notice } from '../../../src/core/model/model.js'
-import { MACHINE_DEFAULTS } from '../../../src/core/model/settings.js'
-import { Quarantine } from '../../../src/core/reachability/quarantine.js'
+import { Context } from '../../../src/membership/context/context.js'
+import { SystemMessages } from '../../../src/membership/leave/system-messages.js'
+import { makeUid, type Uid, type UniqueAddress } from '../../../src/base/address.js'
+import { CORE_LIMITS } from '../../../src/membership/model/limits.js'
+import type { Effect } from '../../../src/membership/model/machine-io.js'
+import type { Message } from '../../../src/membership/model/messages.js'
+import type { Notice } from '../../../src/membership/model/model.js'
+import { MACHINE_DEFAULTS } from '../../../src/membership/model/settings.js'
+import { Quarantine } from '../../../src/membership/reachability/quarantine.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
-import { createRandom } from '../../../src/time/random.js'
-import { settingsOf } from '../../core/machines.js'
+import { createRandom } from '../../../src/base/time/random.js'
+import { settingsOf } from '../../membership/machines.js'
 
 const { systemResendMs } = MACHINE_DEFAULTS
 const TEN: readonly Notice[] = Array.from({ length: 10 }, (_, i) => (i % 3 === 0 ? 'watch' : 'unwatch'))

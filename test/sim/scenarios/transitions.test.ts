@@ -1,7 +1,7 @@
 /** Status transitions that need convergence. */
 import { describe, expect, it } from 'vitest'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
-import { TestMachines } from '../../core/machines.js'
+import { TestMachines } from '../../membership/machines.js'
 
 // Advances time in small steps. No view may be more than one status ahead of another.
 it('#52 a member advances only after all members have seen its status', () => {

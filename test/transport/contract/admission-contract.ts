@@ -1,6 +1,6 @@
 /** Shared-secret authentication between any two compatible adapters. */
 import { describe, expect, it } from 'vitest'
-import { formatAddress } from '../../../src/core/model/address.js'
+import { formatAddress } from '../../../src/base/address.js'
 import { TRANSPORT_LIMITS } from '../../../src/transport/limits.js'
 import type { SecretMismatch } from '../../../src/transport/transport.js'
 import { FRAME_OVERHEAD_BYTES, FrameKind } from '../../../src/wire/frame.js'

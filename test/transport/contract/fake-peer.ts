@@ -1,6 +1,6 @@
 /** A scripted peer that writes valid or invalid frames on a raw stream. */
 import { randomBytes } from 'node:crypto'
-import type { Address, Uid } from '../../../src/core/model/address.js'
+import type { Address, Uid } from '../../../src/base/address.js'
 import { FrameBuffer } from '../../../src/transport/control/frame-buffer.js'
 import {
   decodeFrame,

@@ -1,8 +1,8 @@
 /** What the contract tests need from an adapter: transports, raw streams for fake peers, and a clock. */
 
 import { expect } from 'vitest'
-import type { Address, Uid } from '../../../src/core/model/address.js'
-import { makeUid } from '../../../src/core/model/address.js'
+import type { Address, Uid } from '../../../src/base/address.js'
+import { makeUid } from '../../../src/base/address.js'
 import type {
   DialOptions,
   HeartbeatOptions,

@@ -1,6 +1,6 @@
 /** The harness for the memory adapter: a virtual clock, one seed, no waiting. */
-import type { Address } from '../../../src/core/model/address.js'
-import { VirtualClock } from '../../../src/time/virtual-clock.js'
+import type { Address } from '../../../src/base/address.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { MemoryHost } from '../../../src/transport/memory/memory-host.js'
 import { type EngineKind, MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import type { MemoryStream } from '../../../src/transport/memory/memory-stream.js'

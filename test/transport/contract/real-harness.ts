@@ -2,7 +2,7 @@
 import { readdirSync } from 'node:fs'
 import { connect, createServer, type Server, type Socket } from 'node:net'
 import * as tls from 'node:tls'
-import type { Address } from '../../../src/core/model/address.js'
+import type { Address } from '../../../src/base/address.js'
 import type { TlsOptions, Transport, TransportOptions } from '../../../src/transport/transport.js'
 import { reserveAddress } from '../../support/ports.js'
 import { WAIT_MS } from '../../support/wait.js'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Deadline } from '../../../src/time/deadlines.js'
+import type { Deadline } from '../../../src/base/time/deadlines.js'
 import { AckWatch } from '../../../src/transport/data/ack-watch.js'
 import type { Lane } from '../../../src/transport/data/lane.js'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'

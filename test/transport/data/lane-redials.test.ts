@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import type { Deadline } from '../../../src/time/deadlines.js'
+import type { Deadline } from '../../../src/base/time/deadlines.js'
 import type { Association } from '../../../src/transport/data/association.js'
 import type { Lane } from '../../../src/transport/data/lane.js'
 import { LaneHealth } from '../../../src/transport/data/lane-health.js'

@@ -2,9 +2,9 @@
  * Nodes joined by simulated lanes under a virtual clock, with partial writes, chunked reads, and socket and
  * link failures. Written memory is read only on arrival, which exposes buffers that are reused too early.
  */
-import { type Address, formatAddress, makeUid, type Uid } from '../../../src/core/model/address.js'
-import { createRandom, type Random, randomInteger } from '../../../src/time/random.js'
-import { type Timer, VirtualClock } from '../../../src/time/virtual-clock.js'
+import { type Address, formatAddress, makeUid, type Uid } from '../../../src/base/address.js'
+import { createRandom, type Random, randomInteger } from '../../../src/base/time/random.js'
+import { type Timer, VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { DataPlanePorts, LaneDialler } from '../../../src/transport/data/data-plane.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler } from '../../../src/transport/lane-socket.js'
 import type { DataLane, PeerHello, TransportEvent } from '../../../src/transport/transport.js'

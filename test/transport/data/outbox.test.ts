@@ -1,7 +1,7 @@
 /** The sending half of a lane: positions, short writes, what is kept and what is sent again. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { createRandom, randomInteger } from '../../../src/time/random.js'
+import { createRandom, randomInteger } from '../../../src/base/time/random.js'
 import { Outbox } from '../../../src/transport/data/outbox.js'
 import { SegmentPool } from '../../../src/transport/data/segments.js'
 import type { UnackedFrame } from '../../../src/transport/data/unacked-frames.js'

@@ -1,7 +1,7 @@
 /** The compact set of ended incarnations, compared with a plain Set. */
 import { expect, it } from 'vitest'
-import { NO_UID } from '../../../src/core/model/address.js'
-import { mix } from '../../../src/core/model/hash.js'
+import { NO_UID } from '../../../src/base/address.js'
+import { mix } from '../../../src/base/hash.js'
 import { UidHistory } from '../../../src/transport/data/uid-history.js'
 
 it.each([1, 64, 100])('holds exactly the latest %i distinct uids', (capacity) => {

@@ -1,5 +1,5 @@
 /** Feeds corrupted frames to either control engine in every connection phase, without sockets or a clock. */
-import { createRandom, pick, type Random, randomInteger } from '../../../src/time/random.js'
+import { createRandom, pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 import { BAD_INPUT_REASONS } from '../../../src/transport/control/counters.js'
 import type { ControlEngine } from '../../../src/transport/control/engine.js'
 import type { ConnectionId, Input } from '../../../src/transport/control/io.js'

@@ -1,5 +1,5 @@
 /** Frames that a peer might send, and seeded damage to them. */
-import { pick, type Random, randomInteger } from '../../../src/time/random.js'
+import { pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 import { crc32c } from '../../../src/wire/crc32c.js'
 import {
   encodeFrame,

@@ -4,8 +4,8 @@
  */
 import { setImmediate as turn } from 'node:timers/promises'
 import type { SecureContext } from 'node:tls'
-import type { Address } from '../../../src/core/model/address.js'
-import { createRandom, pick, type Random, randomInteger } from '../../../src/time/random.js'
+import type { Address } from '../../../src/base/address.js'
+import { createRandom, pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 import { encodeFrame, FrameKind, Lane } from '../../../src/wire/frame.js'
 import { waitFor } from '../../support/wait.js'
 import { fakeHelloBody } from '../contract/fake-peer.js'

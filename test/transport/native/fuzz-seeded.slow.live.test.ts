@@ -5,7 +5,7 @@
  */
 import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { createRandom } from '../../../src/time/random.js'
+import { createRandom } from '../../../src/base/time/random.js'
 import { ControlPlane } from '../../../src/transport/control/control-plane.js'
 import { NativePlane } from '../../../src/transport/native/native-plane.js'
 import { createNativeTransport } from '../../../src/transport/native/native-transport.js'

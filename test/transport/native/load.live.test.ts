@@ -10,7 +10,7 @@ import { HAS_PROC } from '../../support/platform.js'
 import { BINARY } from './support.js'
 
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
-const LOADER = ['errors', 'platform/package-files', 'transport/native/addon', 'transport/native/load']
+const LOADER = ['base/errors', 'base/package-files', 'transport/native/addon', 'transport/native/load']
 
 /** Tests the loader in the layout of an installed package. */
 describe('the loader', () => {

@@ -2,7 +2,7 @@
 import { executionAsyncId } from 'node:async_hooks'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished } from 'vitest'
-import { retire } from '../../../src/platform/shared-buffers.js'
+import { retire } from '../../../src/base/platform/shared-buffers.js'
 import {
   CALL_AT,
   FRAMES_AT,

@@ -6,7 +6,7 @@ import { createCipheriv, createHmac } from 'node:crypto'
 import { connect as connectPlain, type Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect, createSecureContext, type SecureContext, type TLSSocket } from 'node:tls'
-import type { Address } from '../../../src/core/model/address.js'
+import type { Address } from '../../../src/base/address.js'
 import type { TlsOptions } from '../../../src/transport/transport.js'
 
 export const Content = { changeCipherSpec: 20, alert: 21, handshake: 22, data: 23 } as const

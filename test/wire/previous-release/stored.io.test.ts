@@ -3,7 +3,7 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
-import { joinCluster, keepMajority } from '../../../src/index.js'
+import { joinCluster, keepMajority } from '../../../src/node/index.js'
 import { reserveAddress } from '../../support/ports.js'
 
 test('the file `authority` has both layers, and a contact answer has the key `founder`', async () => {

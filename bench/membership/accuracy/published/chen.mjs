@@ -5,7 +5,7 @@ import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { exponential } from '../../../../dist/lab/accuracy/trace/distributions.js'
 import { independentLoss } from '../../../../dist/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../../dist/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../../dist/time/random.js'
+import { createRandom } from '../../../../dist/base/time/random.js'
 
 const [INTERVAL_MS, LOSS, DELAY_MS, BEATS] = [1000, 0.01, 20, 5_000_000]
 const STEP_MS = 0.05

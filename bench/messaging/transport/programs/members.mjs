@@ -5,7 +5,7 @@
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { connect } from 'node:tls'
-import { joinCluster, manual } from '../../../../dist/index.js'
+import { joinCluster, manual } from '../../../../dist/node/index.js'
 import { createNativeTransport } from '../../../../dist/transport/native/native-transport.js'
 import { certificates } from '../certificates.mjs'
 

@@ -1,5 +1,5 @@
 /** Answers which replayed detector (engine A) or simulated protocol (engine B) is best. */
-import { detectorNamed } from '../../../detectors/catalogue.js'
+import { detectorNamed } from '../../detectors/catalogue.js'
 import { groupBy } from '../summary/group.js'
 import { ALL_OF, ANY_OF, type Answer, certaintyText, type Framing, type Table } from './answer.js'
 import { costText, hasTimes, tradeOffOf } from './example.js'

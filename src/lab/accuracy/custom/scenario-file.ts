@@ -1,9 +1,9 @@
 /** Reads and validates a custom scenario file. `docs/lab/accuracy.md` describes the format. */
-import { SkeinError } from '../../../errors.js'
-import { type Check, flag, integer, listOf, oneOf, real, text } from '../../../options/checks.js'
-import { InvalidOptionError } from '../../../options/invalid-option.js'
-import { Reader } from '../../../options/reader.js'
-import { BadText, parseJson, readTextFile } from '../../../options/text-file.js'
+import { SkeinError } from '../../../base/errors.js'
+import { type Check, flag, integer, listOf, oneOf, real, text } from '../../../base/options/checks.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
+import { Reader } from '../../../base/options/reader.js'
+import { BadText, parseJson, readTextFile } from '../../../base/options/text-file.js'
 import { ACCURACY_LIMITS } from '../limits.js'
 import type { CustomCluster, CustomLink, CustomScenario, Episodes, Fault } from './scenario.js'
 

@@ -3,7 +3,7 @@
  * peer that stops reading). `runs.ts` supplies the plans.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { shares } from '../../live/shares.js'
 import type { DetectorEvent, LiveSettings } from './host-protocol.js'

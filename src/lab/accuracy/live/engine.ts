@@ -2,8 +2,8 @@
  * The live engine (C in `docs/lab/accuracy.md`): injects real faults into live processes. Runs one
  * cluster at a time to avoid CPU contention.
  */
-import { mix } from '../../../core/model/hash.js'
-import { createRandom } from '../../../time/random.js'
+import { mix } from '../../../base/hash.js'
+import { createRandom } from '../../../base/time/random.js'
 import type { Engine } from '../result.js'
 import { FULL_RUNS, QUICK_RUNS } from './runs.js'
 

@@ -2,7 +2,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { forkRandom, type Random } from '../../../time/random.js'
+import { forkRandom, type Random } from '../../../base/time/random.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { exponential, lognormal } from '../trace/distributions.js'
 import type { LiveHost } from './live-cluster.js'

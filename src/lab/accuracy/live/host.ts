@@ -5,7 +5,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinAsMember } from '../../../cluster/join-as-member.js'
 import type { Membership } from '../../../cluster/membership.js'
-import { manual } from '../../../core/downing/strategies/manual.js'
+import { manual } from '../../../membership/downing/strategies/manual.js'
 import { chooseTransport } from '../../../transport/choice.js'
 import { createNetTransport } from '../../../transport/net/net-transport.js'
 import type { Transport, TransportEvent, TransportOptions } from '../../../transport/transport.js'

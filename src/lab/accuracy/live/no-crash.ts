@@ -1,6 +1,6 @@
 /** Runs live scenarios without crashes, in which every suspicion is a false positive. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 import { HostNetwork } from '../../live/host-network.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { type FalsePositive, falsePositivesOf } from './false-positives.js'

@@ -3,7 +3,7 @@
  * `../scenarios.ts` describes the scenario ids, such as S0.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
 import { noHostNetwork } from '../../live/host-network.js'
 import { shares } from '../../live/shares.js'

@@ -6,8 +6,8 @@
  * message is dropped, unless `runtime.usesTcp` is set.
  */
 
-import { createRandom, forkRandom, type Random } from '../../../time/random.js'
-import { type Timer, VirtualClock } from '../../../time/virtual-clock.js'
+import { createRandom, forkRandom, type Random } from '../../../base/time/random.js'
+import { type Timer, VirtualClock } from '../../../base/time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/link-faults.js'
 import { NodeClock } from '../../sim/node-clock.js'
 import { Meter } from './meter.js'

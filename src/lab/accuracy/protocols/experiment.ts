@@ -1,5 +1,5 @@
 /** Defines a simulated experiment (engine B), runs it on one protocol and aggregates the results. */
-import { createRandom, forkRandom, type Random } from '../../../time/random.js'
+import { createRandom, forkRandom, type Random } from '../../../base/time/random.js'
 import type { DetectionPart } from '../../../transport/transport.js'
 import { blocksOf, detectionFigures, falsePositiveFigures, mistakesOfOneCause } from '../figures.js'
 import type { AccuracyResult, Level } from '../result.js'

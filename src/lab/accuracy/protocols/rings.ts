@@ -1,5 +1,5 @@
 /** Deterministic pseudo-random rings, from which every member derives the same monitoring topology. */
-import { mix } from '../../../core/model/hash.js'
+import { mix } from '../../../base/hash.js'
 
 /** The members in the order of ring number `ring`. */
 export function ringOf(members: readonly number[], ring: number): number[] {

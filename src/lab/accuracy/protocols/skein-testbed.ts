@@ -3,14 +3,14 @@
  * interface. Freezing a node also freezes its native thread.
  */
 
-import { uidIndexOf } from '../../../core/collections/uid-index.js'
-import { keepMajority } from '../../../core/downing/strategies/keep-majority.js'
-import { manual } from '../../../core/downing/strategies/manual.js'
-import type { Uid } from '../../../core/model/address.js'
-import type { ClusterEvent } from '../../../core/model/model.js'
-import { MACHINE_DEFAULTS } from '../../../core/model/settings.js'
-import { RingTopology } from '../../../core/overlay/rings.js'
-import type { VirtualClock } from '../../../time/virtual-clock.js'
+import { uidIndexOf } from '../../../membership/collections/uid-index.js'
+import { keepMajority } from '../../../membership/downing/strategies/keep-majority.js'
+import { manual } from '../../../membership/downing/strategies/manual.js'
+import type { Uid } from '../../../base/address.js'
+import type { ClusterEvent } from '../../../membership/model/model.js'
+import { MACHINE_DEFAULTS } from '../../../membership/model/settings.js'
+import { RingTopology } from '../../../membership/overlay/rings.js'
+import type { VirtualClock } from '../../../base/time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/link-faults.js'
 import type { Fabric, MemoryStream, Retransmitter } from '../../../transport/memory/memory-stream.js'
 import type { HeartbeatOptions } from '../../../transport/transport.js'

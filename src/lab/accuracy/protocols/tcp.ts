@@ -5,7 +5,7 @@
  * A sender without an acknowledgement first sends a tail loss probe (RFC 8985). It then retransmits with
  * exponential backoff, and sends no new data. A late acknowledgement also lengthens later timeouts (RFC 6298).
  */
-import type { Clock, Timer } from '../../../time/virtual-clock.js'
+import type { Clock, Timer } from '../../../base/time/virtual-clock.js'
 
 const TIMEOUT_MS = { min: 200, max: 120_000 }
 /** Data that leaves within this time carries the acknowledgement, which saves a packet. */

@@ -2,7 +2,7 @@
  * The protocol-independent interface through which scenarios inject faults into a simulated cluster. Nodes
  * are numbered from 0, and times are virtual milliseconds.
  */
-import type { VirtualClock } from '../../../time/virtual-clock.js'
+import type { VirtualClock } from '../../../base/time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/link-faults.js'
 import type { Meter } from './meter.js'
 

@@ -1,5 +1,5 @@
 /** Feeds heartbeats to a detector and records its suspicion deadlines (freshness points). */
-import type { Detector } from '../../../detectors/definition.js'
+import type { Detector } from '../../detectors/definition.js'
 import type { Beats } from './beats.js'
 import type { ObserverClock } from './observer-clock.js'
 

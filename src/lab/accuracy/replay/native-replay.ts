@@ -1,5 +1,5 @@
 /** Gives the replay engine access to skein's C++ detector. */
-import type { DetectorSettings } from '../../../detectors/catalogue.js'
+import type { DetectorSettings } from '../../detectors/catalogue.js'
 import { DEVIATION_MIN_MS, HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
 import type { NativePhi } from '../../../transport/native/addon.js'
 import { loadAddon, nativeAvailable } from '../../../transport/native/load.js'

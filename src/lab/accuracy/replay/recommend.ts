@@ -1,5 +1,5 @@
 /** Chooses `heartbeat.acceptablePauseMs` for a recorded trace by replaying skein's detector on it. */
-import { detectorNamed } from '../../../detectors/catalogue.js'
+import { detectorNamed } from '../../detectors/catalogue.js'
 import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
 import type { AccuracyResult, Recommendation } from '../result.js'
 import type { LinkTrace } from '../trace/trace.js'

@@ -2,7 +2,7 @@
  * Defines the single-link scenarios of trace replay. Every detector receives the same heartbeats.
  * `../scenarios.ts` describes the ids, such as S0.
  */
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 import { acrossZones, detoured, mobile, sameZone, sameZoneWithTail, wideArea } from '../trace/delay.js'
 import {
   CLOUD_LOSS,

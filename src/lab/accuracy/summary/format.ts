@@ -1,5 +1,5 @@
 /** Formats accuracy results for both the terminal and the HTML report. */
-import { countText, digits, MISSING, timeText } from '../../../page/format.js'
+import { countText, digits, MISSING, timeText } from '../../../operate/page/format.js'
 import type { AccuracyResult } from '../result.js'
 import { detectionMs, shownRangeMs, type TimeAtRate } from './curve.js'
 

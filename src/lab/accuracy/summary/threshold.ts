@@ -1,5 +1,5 @@
 /** Formats a threshold with its unit. It needs the catalogue of detectors, which the HTML report omits. */
-import { detectorNamed } from '../../../detectors/catalogue.js'
+import { detectorNamed } from '../../detectors/catalogue.js'
 import type { AccuracyResult } from '../result.js'
 import { timeText } from './format.js'
 

@@ -1,5 +1,5 @@
 /** The two CSV layouts of a trace: one-way heartbeats, and probes with a round-trip time. */
-import { BadText } from '../../../options/text-file.js'
+import { BadText } from '../../../base/options/text-file.js'
 import { type CsvNumbers, quoted } from './csv-numbers.js'
 
 /** Spellings of a missing value in R, pandas, databases and probing tools. */

@@ -1,5 +1,5 @@
 /** Interprets what a single CSV row cannot show: loss markers, and implausible intervals and units. */
-import { BadText } from '../../../options/text-file.js'
+import { BadText } from '../../../base/options/text-file.js'
 import type { CsvLayout } from './csv-layouts.js'
 import { medianGap, type Probes } from './probe-times.js'
 import type { LinkTrace } from './trace.js'

@@ -3,7 +3,7 @@
  * parser learns the file's decimal mark from unambiguous cells and until then presumes a fraction where that
  * is plausible. It rejects other ambiguous cells.
  */
-import { BadText } from '../../../options/text-file.js'
+import { BadText } from '../../../base/options/text-file.js'
 
 type Mark = '.' | ','
 

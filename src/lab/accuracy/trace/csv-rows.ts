@@ -1,5 +1,5 @@
 /** Reads trace CSV from programs and spreadsheets, with any common separator, quoting and column order. */
-import { BadText, decodeText } from '../../../options/text-file.js'
+import { BadText, decodeText } from '../../../base/options/text-file.js'
 import {
   CSV_LAYOUTS,
   type CsvLayout,

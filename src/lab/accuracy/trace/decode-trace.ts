@@ -2,8 +2,8 @@
  * Decodes a byte stream in any trace format: skein's (`encode-trace.ts`), CSV (`csv-rows.ts`) or tool output
  * (`tool-rows.ts`). Any input yields either a trace within `TRACE_LIMITS` or `ERR_SKEIN_TRACE`.
  */
-import { SkeinError } from '../../../errors.js'
-import { BadText, decodeText } from '../../../options/text-file.js'
+import { SkeinError } from '../../../base/errors.js'
+import { BadText, decodeText } from '../../../base/options/text-file.js'
 import { quoted } from './csv-numbers.js'
 import { CSV_HEADING, type CsvLink, CsvRows } from './csv-rows.js'
 import { TRACE_FORMAT, TRACE_VERSION } from './encode-trace.js'

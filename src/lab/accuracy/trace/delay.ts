@@ -1,5 +1,5 @@
 /** Models of one-way delay, based on half of published round-trip times. */
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 import { driftingLognormal, exponential, lognormal, normal, pareto } from './distributions.js'
 
 /** Returns the delay in milliseconds of a packet sent at `sentMs`. Call it in time order. */

@@ -1,5 +1,5 @@
 /** Seeded samplers for delays, gaps and stalls. */
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 
 export type Sampler = () => number
 

@@ -2,7 +2,7 @@
  * Models of packet loss. Each gives a loss probability per heartbeat interval, so a burst also drops
  * retransmissions.
  */
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 
 export type LossModel = (intervals: number, random: Random) => Float32Array
 

@@ -1,5 +1,5 @@
 /** Turns the rows of a round-trip CSV file into links: one per series, with a heartbeat for every probe. */
-import { BadText } from '../../../options/text-file.js'
+import { BadText } from '../../../base/options/text-file.js'
 import type { CsvLayout } from './csv-layouts.js'
 import { checkProbes } from './csv-links.js'
 import { GapEvidence } from './gap-evidence.js'

@@ -2,7 +2,7 @@
  * Classifies the lines of `ping` by their structure. iputils translates every word, including `icmp_seq`, but
  * keeps the order of the numbers. `ping-rows.ts` assembles the lines into runs.
  */
-import { BadText } from '../../../options/text-file.js'
+import { BadText } from '../../../base/options/text-file.js'
 import { isoTimeUs } from './csv-layouts.js'
 import { quoted } from './csv-numbers.js'
 

@@ -3,7 +3,7 @@
  * would see it. Each run is a link. Sequence numbers reveal the losses between replies, and ping's title and
  * summary reveal those before the first reply and after the last.
  */
-import { BadText } from '../../../options/text-file.js'
+import { BadText } from '../../../base/options/text-file.js'
 import { TRACE_LIMITS } from './limits.js'
 import { PING_COMMANDS, type PingReply, pingLineOf } from './ping-lines.js'
 import { type Caveats, SEQUENCE_MODULUS, type ToolBeat, type ToolRows, unwrapped } from './reader.js'

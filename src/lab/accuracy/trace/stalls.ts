@@ -2,7 +2,7 @@
  * Models of process and event loop stalls. Each returns sorted, disjoint (from, until) pairs in milliseconds.
  * Work due during a stall runs at its end.
  */
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 import { exponential, lognormal, type Sampler } from './distributions.js'
 
 export type StallModel = (untilMs: number, random: Random) => Float64Array

@@ -1,5 +1,5 @@
 /** Generates the trace of one link from models of stalls, loss and delay. */
-import { forkRandom, type Random } from '../../../time/random.js'
+import { forkRandom, type Random } from '../../../base/time/random.js'
 import type { Delay, DelayModel } from './delay.js'
 import type { LossModel } from './loss.js'
 import { type StallModel, wakingTimes } from './stalls.js'

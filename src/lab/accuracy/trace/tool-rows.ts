@@ -1,5 +1,5 @@
 /** Recognises the output of `ping` and `tshark -T fields`, and reads the latter. */
-import { BadText } from '../../../options/text-file.js'
+import { BadText } from '../../../base/options/text-file.js'
 import { quoted } from './csv-numbers.js'
 import { isPingLine, microseconds } from './ping-lines.js'
 import { PingRows } from './ping-rows.js'

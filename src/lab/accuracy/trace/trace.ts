@@ -2,7 +2,7 @@
  * The in-memory form of a trace: the send and arrival time of each heartbeat on each link. A detector sees
  * nothing else, so all detectors can be compared on the same trace.
  */
-import { SkeinError } from '../../../errors.js'
+import { SkeinError } from '../../../base/errors.js'
 import { TRACE_LIMITS } from './limits.js'
 
 /** Identifies a directed link from a subject to its observer. */

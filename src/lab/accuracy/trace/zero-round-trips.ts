@@ -2,7 +2,7 @@
  * Decides what a round trip of 0 means in a CSV file. One logger rounds a fast reply down to it, and another
  * writes it for a lost probe.
  */
-import { BadText } from '../../../options/text-file.js'
+import { BadText } from '../../../base/options/text-file.js'
 import type { Caveats } from './reader.js'
 import type { LinkTrace } from './trace.js'
 

@@ -2,7 +2,7 @@
  * Cluster time is the time on the nodes' clocks. Dilation makes it pass more slowly than real time. The process
  * that runs `skein load` stays in real time, and uses this clock for everything that concerns the nodes.
  */
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { LOAD_BOUNDS } from '../bounds.js'
 

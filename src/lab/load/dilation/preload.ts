@@ -4,7 +4,7 @@ import { randomUUID } from 'node:crypto'
 import { closeSync, existsSync, openSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { SkeinError } from '../../../errors.js'
+import { SkeinError } from '../../../base/errors.js'
 import { addonFolder } from '../../../transport/native/load.js'
 import { type ClockRate, ClusterTime } from './cluster-time.js'
 

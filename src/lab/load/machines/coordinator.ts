@@ -3,13 +3,13 @@
  * load` process, not the cluster's elected one. It runs no nodes, and gives every node a unique port.
  */
 import { lookup } from 'node:dns/promises'
-import { type Address, compareAddress, formatAddress } from '../../../core/model/address.js'
-import { SkeinError } from '../../../errors.js'
+import { type Address, compareAddress, formatAddress } from '../../../base/address.js'
+import { SkeinError } from '../../../base/errors.js'
 import { json, text } from '../../../messaging/bytes.js'
 import type { MessageTransport } from '../../../messaging/message-transport.js'
 import type { Sender } from '../../../messaging/messaging.js'
 import { createTransport } from '../../../node/create-transport.js'
-import { Deferred } from '../../../time/deferred.js'
+import { Deferred } from '../../../base/time/deferred.js'
 import { LiveFailure } from '../../live/live-failure.js'
 import { type Capacity, unsupportedScenario } from '../capacity.js'
 import { dilationRefused } from '../dilation/preload.js'

@@ -3,7 +3,7 @@
 import { json } from '../../../messaging/bytes.js'
 import type { MessageTransport } from '../../../messaging/message-transport.js'
 import type { Sender } from '../../../messaging/messaging.js'
-import { Deferred } from '../../../time/deferred.js'
+import { Deferred } from '../../../base/time/deferred.js'
 import { LiveFailure } from '../../live/live-failure.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import type { ClockRate } from '../dilation/cluster-time.js'

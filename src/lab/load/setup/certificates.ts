@@ -2,7 +2,7 @@
  * Fits a load test to the certificates of its nodes. A peer accepts a certificate only if it names the node's
  * host, and the test chooses the addresses.
  */
-import { parseAddress } from '../../../core/model/address.js'
+import { parseAddress } from '../../../base/address.js'
 import { type OwnFault, ownCertificateFaults } from '../../../transport/own-certificate.js'
 import { checkTls } from '../../../transport/tls-options.js'
 import type { CertificateOptions } from '../../../transport/transport.js'

@@ -1,5 +1,5 @@
 /** The node configuration that a load test sends to its processes, and its validated summary. */
-import type { DowningChoice } from '../../../core/downing/by-name.js'
+import type { DowningChoice } from '../../../membership/downing/by-name.js'
 import type { Flow } from '../work/flows.js'
 
 export const PROFILES = {

@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 import { readFileSync } from 'node:fs'
 import { pathToFileURL } from 'node:url'
-import type { ProgramNode, ProgramStep } from '../../../subpaths/load.js'
+import type { ProgramNode, ProgramStep } from '../index.js'
 import { checkFlows, type Flow, flowOfProgram, readFlow } from '../work/flows.js'
 import type { NodeSetup } from './node-setup.js'
 

@@ -1,5 +1,5 @@
 /** Says what a dilated test shows, and what it does not. */
-import { timeText } from '../../../page/format.js'
+import { timeText } from '../../../operate/page/format.js'
 import type { Measured } from '../report/report-data.js'
 import type { LoadLine, LoadResult, NodeCpu } from '../result.js'
 

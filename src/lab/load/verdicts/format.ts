@@ -1,5 +1,5 @@
 /** Formats load test results for both the terminal and the HTML report. */
-import { timeText } from '../../../page/format.js'
+import { timeText } from '../../../operate/page/format.js'
 import type { Growth } from '../growth.js'
 import type { CallFigures, Downed, LoadResult, TrafficFigures, UnitFigures, Verdict } from '../result.js'
 

@@ -1,5 +1,5 @@
 /** Parses and checks limits such as `crash.lastMs<2000`. A limit on a missing measurement fails. */
-import { nearest } from '../../../options/nearest.js'
+import { nearest } from '../../../base/options/nearest.js'
 import type { LoadResult, Verdict } from '../result.js'
 import type { NamedScenario } from '../scenarios.js'
 import { CALL_PATHS, figureAt, PHASE_PATHS, PLAIN_PATHS } from './figures.js'

@@ -1,5 +1,5 @@
 /** Judges from the measurements of `--dilate` whether the program would also pass on real machines. */
-import { timeText } from '../../../page/format.js'
+import { timeText } from '../../../operate/page/format.js'
 import { busiestOf } from '../dilation/cpu-accounts.js'
 import { certainStallMs, FindingsLog } from '../dilation/findings-log.js'
 import {

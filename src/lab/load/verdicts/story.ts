@@ -1,5 +1,5 @@
 /** Tells what happened in a scenario, for the terminal, the summary and the timeline of the report. */
-import { timeText } from '../../../page/format.js'
+import { timeText } from '../../../operate/page/format.js'
 import type { FaultKind, LoadResult, TimelineEvent } from '../result.js'
 import { counted, nodesText } from './format.js'
 

@@ -1,5 +1,5 @@
 /** Summarises a load test: the verdict, impact on calls, false positives, cost per node and scaling limit. */
-import { countText, timeText } from '../../../page/format.js'
+import { countText, timeText } from '../../../operate/page/format.js'
 import { busiestOf } from '../dilation/cpu-accounts.js'
 import { heaviestOf, isSaturated } from '../dilation/saturation.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'

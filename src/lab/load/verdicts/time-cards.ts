@@ -1,5 +1,5 @@
 /** Builds the summary cards for the detection and failover times, each beside its bound. */
-import { timeText } from '../../../page/format.js'
+import { timeText } from '../../../operate/page/format.js'
 import type { Answer } from '../report/report-data.js'
 import type { LoadResult } from '../result.js'
 import type { NameOf } from './format.js'

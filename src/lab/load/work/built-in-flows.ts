@@ -3,7 +3,7 @@
  * sender), unless it is a request to a program's handler. A flow is one kind of call at a fixed rate
  * (`flows.ts`).
  */
-import type { ClusterState, Member } from '../../../core/model/model.js'
+import type { ClusterState, Member } from '../../../membership/model/model.js'
 import type { MessageContext } from '../../../messaging/messaging.js'
 import type { Cluster } from '../../../node/skein-node.js'
 import { type Flow, isOneWay } from './flows.js'

@@ -3,8 +3,8 @@
  * Latency is measured from when a call was due, which avoids coordinated omission.
  */
 
-import { systemClock } from '../../../time/clock.js'
-import { waitAtMost } from '../../../time/delays.js'
+import { systemClock } from '../../../base/time/clock.js'
+import { waitAtMost } from '../../../base/time/delays.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { LOAD_BOUNDS } from '../bounds.js'
 import type { FlowClient } from './built-in-flows.js'

@@ -2,7 +2,7 @@
  * Derives which members were downed, by whom, and when they rejoined. Replacement by a restart does not
  * count.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Decision, Downed } from '../result.js'
 import type { NodeEvent } from './journal.js'
 

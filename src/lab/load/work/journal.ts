@@ -2,7 +2,7 @@
  * Buffers the calls and events of one process until the coordinator collects them. Times use the test clock.
  * Here the coordinator is the `skein load` process, whose `ledger.ts` merges the journals.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { LOAD_BOUNDS } from '../bounds.js'
 import { FindingsLog } from '../dilation/findings-log.js'
 import type { Findings } from '../result.js'

@@ -1,5 +1,5 @@
 /** Merges the journals of all processes and derives the effects of each scenario. */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { FindingsLog } from '../dilation/findings-log.js'
 import type { Consequences, Downed, Timeline } from '../result.js'
 import { CallStats, firstSlotOf, type Spans } from './call-stats.js'

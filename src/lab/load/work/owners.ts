@@ -1,7 +1,7 @@
 /**
  * Reconstructs unit ownership from node events and process signals, independently of any node's directory.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { UnitFigures } from '../result.js'
 import type { NodeEvent } from './journal.js'
 

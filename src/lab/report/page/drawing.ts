@@ -1,5 +1,5 @@
 /** Builds a report figure with a caption and a selector for its cases. */
-import { element } from '../../../page/element.js'
+import { element } from '../../../operate/page/element.js'
 import { drawInto } from './figure.js'
 
 export interface Drawing {

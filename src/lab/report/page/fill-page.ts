@@ -1,8 +1,8 @@
 /** Fills the parts that all reports share: run description, sections, navigation and notes. */
 
-import { element } from '../../../page/element.js'
-import { timeText } from '../../../page/format.js'
-import { themeSwitch } from '../../../page/theme.js'
+import { element } from '../../../operate/page/element.js'
+import { timeText } from '../../../operate/page/format.js'
+import { themeSwitch } from '../../../operate/page/theme.js'
 import type { RunFacts } from '../run-facts.js'
 
 /** Appends `contents` at their selectors, and removes sections without a plot, table or list. */

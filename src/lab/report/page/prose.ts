@@ -1,5 +1,5 @@
 /** Prepares running text for a narrow screen. */
-import { element } from '../../../page/element.js'
+import { element } from '../../../operate/page/element.js'
 
 /** Keeps each time, and each word with a hyphen such as a node id or a flag, on one line if it fits. */
 export function prose(text: string): (HTMLElement | string)[] {

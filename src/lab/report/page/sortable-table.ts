@@ -1,5 +1,5 @@
 /** Tables of the reports. On a small screen, a wide one shows each row as a block of labelled cells. */
-import { element } from '../../../page/element.js'
+import { element } from '../../../operate/page/element.js'
 
 export interface Column<T> {
   readonly heading: string

@@ -1,5 +1,5 @@
 /** Draws a recording as a self-contained SVG, with time from left to right and a lane per node. */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Fault } from '../plan/plan.js'
 import { CHARACTER_WIDTH, type Label, type Placed, rowsOfLabels, withoutRepeats } from './labels.js'
 import { type Lane, LEFT, lanesOf, RIGHT, rowsOf, Scale } from './lanes.js'

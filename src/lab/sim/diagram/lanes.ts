@@ -1,5 +1,5 @@
 /** Diagram layout: assigns incarnations to lanes, and maps time to x coordinates. */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Life, Recording, Span } from './recording.js'
 
 /** The horizontal extent of the lanes. */

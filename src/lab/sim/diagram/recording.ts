@@ -2,8 +2,8 @@
  * Records a run for its diagram: incarnations, how other nodes saw them, faults and decisions. The recorder
  * implements `Rule` only to receive the run's steps. It checks nothing.
  */
-import type { Uid } from '../../../core/model/address.js'
-import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import type { ClusterEvent, MemberStatus, RowStatus } from '../../../membership/model/model.js'
 import type { Fault } from '../plan/plan.js'
 import type { Rule, Step, Violation } from '../rules/rule.js'
 import type { Run } from '../run-plan.js'

@@ -3,7 +3,7 @@
  * faults last until the end. The `swarm` scenario rarely hits these moments, and often heals before the
  * damage shows.
  */
-import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
+import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
 import type { Fault, FaultKind, Plan, TriggerEvent } from './plan.js'
 import { drawSettings, type PlanOptions } from './swarm.js'
 import { deadlineOf, variationsOf } from './variations.js'

@@ -2,7 +2,7 @@
  * Blocks the event loop of a partitioned node repeatedly. The node then detects the partition later than the
  * other side, which may already be taking over its units.
  */
-import { createRandom, pick, randomInteger } from '../../../time/random.js'
+import { createRandom, pick, randomInteger } from '../../../base/time/random.js'
 import type { Fault, Plan } from './plan.js'
 
 /** A separate random stream, so that the rest of the plan stays the same. */

@@ -2,7 +2,7 @@
  * The `sustained-churn` scenario: members fail and leave at intervals around `stableAfterMs`, and new ones replace
  * them. So reachability is never stable. The faults spare a quorum, whose progress `rules/pace.ts` checks.
  */
-import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
+import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import { NEEDS_FIRST_NODE } from './staggered.js'
 import type { PlanOptions } from './swarm.js'

@@ -2,7 +2,7 @@
  * Incidents: related faults as they occur in production, such as a restart during a partition, a moving
  * partition or a rolling restart. Independent random faults rarely combine like this.
  */
-import { pick, type Random, randomInteger } from '../../../time/random.js'
+import { pick, type Random, randomInteger } from '../../../base/time/random.js'
 import type { Fault, FaultKind } from './plan.js'
 
 export interface ClusterShape {

@@ -1,5 +1,5 @@
 /** The scenarios for code that other plans do not run: strategies without a quorum rule, and large clusters. */
-import { createRandom, pick, randomInteger } from '../../../time/random.js'
+import { createRandom, pick, randomInteger } from '../../../base/time/random.js'
 import type { Plan } from './plan.js'
 
 /** Separates these random streams from those of the swarm and of the run. */

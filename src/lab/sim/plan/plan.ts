@@ -3,9 +3,9 @@
  * minimises them, and regression tests store them. For rule numbers such as A9 and G4, see
  * docs/internals/rules.md.
  */
-import type { DowningName } from '../../../core/downing/by-name.js'
-import type { AggregationPolicy } from '../../../core/model/settings.js'
-import type { SizeThresholds } from '../../../core/model/size-thresholds.js'
+import type { DowningName } from '../../../membership/downing/by-name.js'
+import type { AggregationPolicy } from '../../../membership/model/settings.js'
+import type { SizeThresholds } from '../../../membership/model/size-thresholds.js'
 import type { EngineKind } from '../../../transport/memory/memory-network.js'
 
 export interface Plan {

@@ -1,5 +1,5 @@
 /** Parses and validates a plan in JSON. */
-import { DOWNING_NAMES } from '../../../core/downing/by-name.js'
+import { DOWNING_NAMES } from '../../../membership/downing/by-name.js'
 import {
   FAULT_KINDS,
   type Fault,

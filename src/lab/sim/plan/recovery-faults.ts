@@ -2,7 +2,7 @@
  * Adds the conditions that test recovery to a swarm plan: partitions that outlast `foundAloneAfterMs`, lost
  * disks and unsynced writes.
  */
-import { createRandom, pick, randomInteger } from '../../../time/random.js'
+import { createRandom, pick, randomInteger } from '../../../base/time/random.js'
 import type { Fault, Plan } from './plan.js'
 
 /** Separate random streams, so that the rest of the plan stays the same. */

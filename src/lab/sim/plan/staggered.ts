@@ -3,7 +3,7 @@
  * Each may restart the wait for stability. They spare a quorum, which `rules/healthy-members.ts` requires to stay.
  */
 
-import { createRandom, pick, randomInteger } from '../../../time/random.js'
+import { createRandom, pick, randomInteger } from '../../../base/time/random.js'
 import type { Fault, Plan, PlanSettings } from './plan.js'
 import type { PlanOptions } from './swarm.js'
 

@@ -1,5 +1,5 @@
 /** Settings that several scenarios vary by the seed alone, so that they do not disturb the draw of the faults. */
-import { createRandom, randomInteger } from '../../../time/random.js'
+import { createRandom, randomInteger } from '../../../base/time/random.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
 import type { Plan, PlanSettings } from './plan.js'
 import type { PlanOptions } from './swarm.js'

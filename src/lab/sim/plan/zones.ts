@@ -1,5 +1,5 @@
 /** Spreads a swarm plan over zones and data centres, and adds faults of whole zones. */
-import { createRandom, pick, randomInteger } from '../../../time/random.js'
+import { createRandom, pick, randomInteger } from '../../../base/time/random.js'
 import type { Fault, Plan } from './plan.js'
 
 /** A separate random stream, so that the rest of the plan stays the same. */

@@ -1,5 +1,5 @@
 /** Checks that no node quarantines a member as downed if it left gracefully and was never downed. */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Simulation } from '../simulation.js'
 import { type Rule, type Step, Violation } from './rule.js'
 

@@ -2,8 +2,8 @@
  * Rules about when and why members are downed. `../truth.ts` defines the ground truth, in which `sound` means
  * running and connected without faults.
  */
-import { sameAddress, type Uid, type UniqueAddress } from '../../../core/model/address.js'
-import type { ClusterState, Member } from '../../../core/model/model.js'
+import { sameAddress, type Uid, type UniqueAddress } from '../../../base/address.js'
+import type { ClusterState, Member } from '../../../membership/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import type { Truth } from '../truth.js'

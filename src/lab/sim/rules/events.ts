@@ -1,6 +1,6 @@
 /** Checks the guarantees that event listeners rely on. */
-import type { Uid } from '../../../core/model/address.js'
-import type { ClusterEvent, MemberStatus, RowStatus } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import type { ClusterEvent, MemberStatus, RowStatus } from '../../../membership/model/model.js'
 import type { SimNode } from '../sim-node.js'
 import { membersOf } from './lifecycle.js'
 import { type Rule, type Step, Violation } from './rule.js'

@@ -3,7 +3,7 @@
  * relies on each is reported. The checks of G1 to G3 (docs/guarantees.md) in `authority/` do not use them.
  * `one-cluster.ts` records the facts here. A cluster is identified by its founder, the node that formed it.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode } from '../sim-node.js'
 

@@ -2,8 +2,8 @@
  * Checks that a node which can reach a seed that is up does not time out joining, and that a new node is
  * never refused as removed.
  */
-import { sameAddress } from '../../../core/model/address.js'
-import type { ClusterState } from '../../../core/model/model.js'
+import { sameAddress } from '../../../base/address.js'
+import type { ClusterState } from '../../../membership/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'

@@ -6,10 +6,10 @@
  * (docs/internals/membership-protocol.md).
  */
 
-import type { Uid } from '../../../core/model/address.js'
-import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
-import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
-import { statusRank } from '../../../core/state/entry-order.js'
+import type { Uid } from '../../../base/address.js'
+import type { DowningStrategy } from '../../../membership/model/downing-strategy.js'
+import type { ClusterState, Member, MemberStatus } from '../../../membership/model/model.js'
+import { statusRank } from '../../../membership/state/entry-order.js'
 import { countedOf, type PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { membersOf } from './lifecycle.js'

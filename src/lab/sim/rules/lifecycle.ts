@@ -1,7 +1,7 @@
 /** Rules about the member lifecycle, as each node observes it. */
-import type { Uid } from '../../../core/model/address.js'
-import type { ClusterEvent, Member, MemberStatus } from '../../../core/model/model.js'
-import { statusRank } from '../../../core/state/entry-order.js'
+import type { Uid } from '../../../base/address.js'
+import type { ClusterEvent, Member, MemberStatus } from '../../../membership/model/model.js'
+import { statusRank } from '../../../membership/state/entry-order.js'
 import type { SimNode } from '../sim-node.js'
 import { type Rule, type Step, Violation } from './rule.js'
 

@@ -4,7 +4,7 @@
  * two that both survive (`oneSideSurvives`), unless an exemption applies (`exemptions.ts`). A cluster is
  * identified by its founder, the node that formed it.
  */
-import { type Address, sameAddress, type Uid } from '../../../core/model/address.js'
+import { type Address, sameAddress, type Uid } from '../../../base/address.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'

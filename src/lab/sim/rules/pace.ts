@@ -3,7 +3,7 @@
  * overlap, and no healthy member is downed. The rule applies to plans with quorum steps whose hosts only join,
  * leave, crash, or are cut off one by one. No host returns before the faults end.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { countedOf, type Fault, type Plan } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isQuorumAmong } from './leadership.js'

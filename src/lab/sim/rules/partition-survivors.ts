@@ -3,8 +3,8 @@
  * members had the same healthy view when the partition began. If a partition changes during the decision, all
  * sides may end; `one-cluster.ts` checks for two survivors.
  */
-import { type Address, sameAddress } from '../../../core/model/address.js'
-import type { Member } from '../../../core/model/model.js'
+import { type Address, sameAddress } from '../../../base/address.js'
+import type { Member } from '../../../membership/model/model.js'
 import { countedOf, type Plan } from '../plan/plan.js'
 import { FIRST_SEED, type SimNode, type Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'

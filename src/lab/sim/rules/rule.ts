@@ -1,6 +1,6 @@
 /** A rule observes a simulation, and throws a `Violation` when its property fails. */
-import type { Effect, Input } from '../../../core/model/machine-io.js'
-import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
+import type { Effect, Input } from '../../../membership/model/machine-io.js'
+import type { ClusterEvent, ClusterState } from '../../../membership/model/model.js'
 import type { SimNode } from '../sim-node.js'
 
 /** What one call of a node's machine did. */

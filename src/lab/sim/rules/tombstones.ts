@@ -2,7 +2,7 @@
  * Checks that a tombstone is pruned only after every running member that is not down knows of the removal. A
  * node prunes the tombstones of all uids up to its watermark, `machine.floor()`.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { type Rule, type Step, Violation } from './rule.js'
 

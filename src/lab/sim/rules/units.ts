@@ -1,6 +1,6 @@
 /** Selects the rules for a plan with units, and checks at the end that every unit runs and can be located. */
 
-import { sameAddress } from '../../../core/model/address.js'
+import { sameAddress } from '../../../base/address.js'
 import { ownerOf, UNIT_PREFIX } from '../../../services/units/delivery/locate.js'
 import { HOLD_MS } from '../services/lock-user.js'
 import type { SimProcesses } from '../services/processes.js'

@@ -2,7 +2,7 @@
  * Checks that each node's reachability verdicts match the ground truth, after the detection time.
  * `../truth.ts` defines the standings `sound`, `stalled` and `silent`.
  */
-import type { ClusterState, Member, RowStatus } from '../../../core/model/model.js'
+import type { ClusterState, Member, RowStatus } from '../../../membership/model/model.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'

@@ -2,7 +2,7 @@
  * The `dataDir` of a simulated host. A write is lost if the process dies before its sync; synced data is
  * never damaged.
  */
-import { SkeinError } from '../../../errors.js'
+import { SkeinError } from '../../../base/errors.js'
 import { decodeState } from '../../../services/authority/codec.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
 import { chainsOf, metaOf } from '../../../services/snapshots/changes/chains.js'

@@ -3,7 +3,7 @@
  * one that no other node wants. It reports each grant and use to the rules, such as
  * `rules/authority/lock-exclusion.ts`.
  */
-import { isSkeinError } from '../../../errors.js'
+import { isSkeinError } from '../../../base/errors.js'
 import type { Lock } from '../../../services/locks/lock.js'
 import type { SimNode } from '../sim-node.js'
 import { isAwake } from '../truth.js'

@@ -1,5 +1,5 @@
 /** Carries the messages of services, with delay, reordering, loss and duplication. */
-import type { Random } from '../../../time/random.js'
+import type { Random } from '../../../base/time/random.js'
 import type { LinkFault } from '../link-faults.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'

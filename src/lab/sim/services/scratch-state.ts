@@ -1,5 +1,5 @@
 /** State that the simulated singleton saves and discards through its own claim on the snapshot store. */
-import { isSkeinError } from '../../../errors.js'
+import { isSkeinError } from '../../../base/errors.js'
 import type { SnapshotStore } from '../../../services/snapshots/snapshot-store.js'
 import type { UnitContext } from '../../../services/units/unit.js'
 import type { UnitRun } from './unit-run.js'

@@ -1,7 +1,7 @@
 /**
  * One run of a simulated unit, from its start to its stop. It counts steps, saves them, and sometimes fails.
  */
-import { isSkeinError } from '../../../errors.js'
+import { isSkeinError } from '../../../base/errors.js'
 import { atOnce } from '../../../services/snapshots/changes/slices.js'
 import { readTable } from '../../../services/snapshots/format/entity-table.js'
 import { EntityStates } from '../../../services/units/sharding/entity-states.js'

@@ -3,7 +3,7 @@
  * because of a fault there. Allowing for delays, a partitioned centre is reported as unreachable, and a
  * connected one is not, unless it is the plan's own. At the end, each node knows the members of every centre.
  */
-import type { Member } from '../../../core/model/model.js'
+import type { Member } from '../../../membership/model/model.js'
 import { type Rule, type Step, Violation } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
 import { isAwake } from '../truth.js'

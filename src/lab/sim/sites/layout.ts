@@ -1,7 +1,7 @@
 /** Assigns the nodes of a plan to zones and data centres. */
-import type { Address } from '../../../core/model/address.js'
-import type { MachineSettings } from '../../../core/model/settings.js'
-import { siteOf } from '../../../core/model/site.js'
+import type { Address } from '../../../base/address.js'
+import type { MachineSettings } from '../../../membership/model/settings.js'
+import { siteOf } from '../../../membership/model/site.js'
 import type { PlanSettings } from '../plan/plan.js'
 
 /** The centre of the plan's own nodes is number 0. */

@@ -3,7 +3,7 @@
  * partitions. The rules for the plan's nodes do not know of these faults, so any effect on those nodes is a
  * violation.
  */
-import { createRandom, pick, type Random, randomInteger } from '../../../time/random.js'
+import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
 import type { Plan } from '../plan/plan.js'
 import { type SimNode, Simulation } from '../simulation.js'
 import { centerHost, siteSettings } from './layout.js'

@@ -2,7 +2,7 @@
  * Checks zone events against the node's member list. Each loss and each recovery of a zone is published once,
  * promptly, and only while it is true.
  */
-import { zonesOf } from '../../../core/model/zones.js'
+import { zonesOf } from '../../../membership/model/zones.js'
 import { type Rule, type Step, Violation } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake } from '../truth.js'

@@ -1,5 +1,5 @@
 /** The selection, hover and search state that the ring, tables and details share. */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 
 export class Focus {
   selected: Uid | undefined

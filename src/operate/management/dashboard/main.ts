@@ -1,5 +1,5 @@
 /** The dashboard's entry point. The server marks the page of a transport. */
-import { themeSwitch } from '../../../page/theme.js'
+import { themeSwitch } from '../../page/theme.js'
 import { DASHBOARD_LIMITS } from './limits.js'
 import { memberPage } from './member-page.js'
 import { place } from './panels/panel.js'

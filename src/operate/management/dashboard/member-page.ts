@@ -1,5 +1,5 @@
 /** The page of a member: connects the event stream and the poller to the view and its panels. */
-import { element } from '../../../page/element.js'
+import { element } from '../../page/element.js'
 import { DashboardEventFeed } from './feed/event-feed.js'
 import { Liveness } from './feed/liveness.js'
 import { Poller } from './feed/poller.js'

@@ -1,6 +1,6 @@
 /** The page of a transport without a cluster: its health, calls, instances and callers. */
 import { durationText } from '../../../cluster/text/duration.js'
-import { element } from '../../../page/element.js'
+import { element } from '../../page/element.js'
 import type { TransportStatus } from '../transport-status.js'
 import { ask } from './feed/poller.js'
 import { DASHBOARD_LIMITS } from './limits.js'

@@ -14,7 +14,7 @@ import {
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
 import { WebSocketServer } from 'ws'
-import type { Address } from '../../../core/model/address.js'
+import type { Address } from '../../../base/address.js'
 import type { TlsOptions } from '../../../transport/transport.js'
 import { ENDED } from '../event-feed.js'
 import {

@@ -1,7 +1,7 @@
 /** Selects the HTTP server implementation and starts it. */
 import cluster from 'node:cluster'
-import { formatAddress } from '../../../core/model/address.js'
-import { SkeinError } from '../../../errors.js'
+import { formatAddress } from '../../../base/address.js'
+import { SkeinError } from '../../../base/errors.js'
 import type { TlsOptions } from '../../../transport/transport.js'
 import type { ManagementLimits } from '../limits.js'
 import type { ResolvedManagementOptions } from '../options.js'

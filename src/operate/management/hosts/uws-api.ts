@@ -2,7 +2,7 @@
  * Types for the parts of uWebSockets.js that skein uses, because the package is optional. A request is valid
  * only until its handler returns. A response or WebSocket must not be used after it has closed.
  */
-import { importPackage } from '../../../platform/package-files.js'
+import { importPackage } from '../../../base/package-files.js'
 
 export interface UwsRequest {
   /** In lower case. */

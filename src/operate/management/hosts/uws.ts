@@ -3,7 +3,7 @@
  * gets a reply, has its body read, or subscribes to events. Callbacks must not throw, because that would
  * crash the process.
  */
-import type { Address } from '../../../core/model/address.js'
+import type { Address } from '../../../base/address.js'
 import { ENDED, type Medium } from '../event-feed.js'
 import {
   type BodyWanted,

@@ -4,7 +4,7 @@
  * history as a loser. It then takes a new voter id, so that it never counts in the old one again (A8). Rule
  * numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Emit, VoterState } from './machine-io.js'
 import type { Accept, Prepare } from './messages.js'
 import { type AuthorityRecord, compareRecords, isStampOf, nextVoterId } from './record.js'

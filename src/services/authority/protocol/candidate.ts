@@ -5,7 +5,7 @@
  * raise the term, and cannot depose the coordinator when a partition heals. Rule numbers refer to
  * docs/internals/rules.md.
  */
-import { type Address, formatAddress } from '../../../core/model/address.js'
+import { type Address, formatAddress } from '../../../base/address.js'
 import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import { ENDED_HISTORIES_MAX } from './acceptor.js'
 import type { ArbiterLink } from './arbiter-link.js'

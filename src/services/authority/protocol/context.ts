@@ -1,5 +1,5 @@
 /** What `AuthorityMachine` passes to its `Candidate` or `Coordinator`, and their parts, for one step. */
-import type { Member } from '../../../core/model/model.js'
+import type { Member } from '../../../membership/model/model.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Exits } from './exits.js'
 import type { AuthoritySettings, Emit } from './machine-io.js'

@@ -8,10 +8,10 @@
  * Rule numbers refer to docs/internals/rules.md.
  */
 
-import type { Uid } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import { memoized } from '../../../core/model/memoized.js'
-import type { Member } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import { memoized } from '../../../membership/model/memoized.js'
+import type { Member } from '../../../membership/model/model.js'
 import type { Call } from './messages.js'
 import { type AuthorityRecord, isIsolating } from './record.js'
 import { overdueMs, renewalMs } from './timing.js'

@@ -2,9 +2,9 @@
  * The holders whose process has announced its exit (R8), unless another holder has just failed (R9). Every member
  * keeps them, because any may become the coordinator. Rule numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import type { Member } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import type { Member } from '../../../membership/model/model.js'
 import { type AuthorityRecord, holderUidsOf } from './record.js'
 
 /** R8: the time for a process to end after its announcement. Its other threads run until then. */

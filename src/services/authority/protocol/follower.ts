@@ -3,7 +3,7 @@
  * status, and holds a lease. It leaves the voting to `Acceptor`, which outlives incarnations. Rule numbers
  * refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import type { Acceptor } from './acceptor.js'
 import { HeldLease } from './held-lease.js'

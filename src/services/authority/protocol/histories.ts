@@ -3,7 +3,7 @@
  * sequence of records. A second one can grant leases beside the first, so a `Candidate` starts one only for a
  * reason from `reasonToStart`. Rule numbers refer to docs/internals/rules.md.
  */
-import { sameAddress } from '../../../core/model/address.js'
+import { sameAddress } from '../../../base/address.js'
 import type { Context } from './context.js'
 import type { FormerDisk } from './messages.js'
 import { type AnsweredPeer, idsOf } from './peers.js'

@@ -2,7 +2,7 @@
  * The leases that the coordinator grants in one term, and when they have surely expired (A5, A6, R2).
  * Rule numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Context } from './context.js'
 import type { AnsweredPeer } from './peers.js'
 import type { AuthorityRecord, Revocation, Voter } from './record.js'

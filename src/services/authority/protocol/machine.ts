@@ -5,7 +5,7 @@
  * Every member is an `Acceptor` and a `Follower`. The member that they choose is also a `Candidate`, and
  * then the `Coordinator`. Rule numbers refer to docs/internals/rules.md.
  */
-import type { Address, Uid } from '../../../core/model/address.js'
+import type { Address, Uid } from '../../../base/address.js'
 import { Acceptor } from './acceptor.js'
 import { ArbiterLink } from './arbiter-link.js'
 import { Candidate } from './candidate.js'

@@ -2,7 +2,7 @@
  * What members send each other. The coordinator sends calls, and each member answers with its status.
  * Rule numbers refer to docs/internals/rules.md.
  */
-import { type Address, formatAddress, type Uid } from '../../../core/model/address.js'
+import { type Address, formatAddress, type Uid } from '../../../base/address.js'
 import type { Stamp } from './record.js'
 import type { RecordPatch } from './record-patch.js'
 

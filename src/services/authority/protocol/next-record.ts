@@ -5,7 +5,7 @@
  * *isolating* record lists its holders apart from its voters, so holders can change in any record. Under the
  * basic rules they are one list. Rule numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Context } from './context.js'
 import type { LeaseGrants } from './lease-grants.js'
 import { type AnsweredPeer, idsOf, isInReach, type Peer } from './peers.js'

@@ -1,8 +1,8 @@
 /** The coordinator's knowledge of all members, itself included, and the rounds of calls that refresh it. */
 
-import type { Uid } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import type { Member } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import type { Member } from '../../../membership/model/model.js'
 import type { Emit } from './machine-io.js'
 import type { Call, Status } from './messages.js'
 import { type AuthorityRecord, compareRecords } from './record.js'

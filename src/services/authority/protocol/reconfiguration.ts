@@ -4,10 +4,10 @@
  * its lease has ended. Rule numbers refer to docs/internals/rules.md.
  */
 
-import { compareAddress, sameAddress } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import { memoized } from '../../../core/model/memoized.js'
-import type { Member } from '../../../core/model/model.js'
+import { compareAddress, sameAddress } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import { memoized } from '../../../membership/model/memoized.js'
+import type { Member } from '../../../membership/model/model.js'
 import type { Context } from './context.js'
 import { hasMemory } from './histories.js'
 import { type AnsweredPeer, isInReach, type Peer } from './peers.js'

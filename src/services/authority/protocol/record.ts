@@ -3,8 +3,8 @@
  * to docs/internals/rules.md.
  */
 
-import type { Uid, UniqueAddress } from '../../../core/model/address.js'
-import { memoized } from '../../../core/model/memoized.js'
+import type { Uid, UniqueAddress } from '../../../base/address.js'
+import { memoized } from '../../../membership/model/memoized.js'
 
 /**
  * A voter or a holder. The vote belongs to `id` and survives restarts. The lease belongs to the incarnation

@@ -3,7 +3,7 @@
  * the renewal of an absent holder's lease. Every member notes when it accepted one, so that a new coordinator
  * need not restart the wait for that lease. Rule numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { AuthorityRecord, Revocation, Voter } from './record.js'
 
 export interface RevocationFacts {

@@ -2,7 +2,7 @@
  * The change records of all units on one disk, in the node's key-value store. Keys are sequence numbers, so
  * that LevelDB rarely has to merge new records with old ones.
  */
-import { SkeinError } from '../../../errors.js'
+import { SkeinError } from '../../../base/errors.js'
 import { getAll, type Storage, type StoragePart } from '../../storage/storage.js'
 import { type ChangeRecord, RecordReader } from '../format/change-record.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'

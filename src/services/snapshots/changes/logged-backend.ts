@@ -4,9 +4,9 @@
  * the chains (a full snapshot and the changes after it) are derived again whenever the files may differ. Rule
  * numbers refer to docs/internals/rules.md.
  */
-import { SkeinError } from '../../../errors.js'
+import { SkeinError } from '../../../base/errors.js'
 import { hashText } from '../../../messaging/routing/hash.js'
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import type { OnFault } from '../../storage/faults.js'
 import type { Storage } from '../../storage/storage.js'
 import { applyChanges, isReplacement } from '../format/change.js'

@@ -1,5 +1,5 @@
 /** Combines records into bounded groups, each for one write or one message, and with one completion. */
-import type { EventLoop } from '../../../time/clock.js'
+import type { EventLoop } from '../../../base/time/clock.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import { turnEnds } from './slices.js'
 

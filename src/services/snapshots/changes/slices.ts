@@ -1,8 +1,8 @@
 /** Spreads long computations over turns of the event loop. */
 
-import { inCleanContext } from '../../../platform/async-context.js'
-import type { EventLoop, ShellClock } from '../../../time/clock.js'
-import { inNextTurn } from '../../../time/unfaked.js'
+import { inCleanContext } from '../../../base/platform/async-context.js'
+import type { EventLoop, ShellClock } from '../../../base/time/clock.js'
+import { inNextTurn } from '../../../base/time/unfaked.js'
 
 /** In each turn, slices get half the time that other work has taken, within these bounds. */
 const SHARE_MIN_MS = 2

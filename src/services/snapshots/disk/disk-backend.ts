@@ -4,7 +4,7 @@
  */
 import { open, readdir, readFile, rename, rm, stat, unlink } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { isSkeinError, SkeinError } from '../../../errors.js'
+import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { makeFolder, syncFolder, UNFINISHED, writeDurably } from '../../storage/durable-file.js'
 import { type OnFault, storageError, WriteMonitor } from '../../storage/faults.js'
 import { type FolderLock, isInUse, lockFolder } from '../../storage/folder-lock.js'

@@ -1,6 +1,6 @@
 // The public snapshot store for a local folder.
 import { resolve } from 'node:path'
-import { optionsCheck } from '../../../options/argument.js'
+import { optionsCheck } from '../../../base/options/argument.js'
 import type { OnFault } from '../../storage/faults.js'
 import { STORAGE_LIMITS } from '../../storage/limits.js'
 import { FencedStore, type OnConflict } from '../fenced-store.js'

@@ -2,7 +2,7 @@
  * Ends the fault of a repaired snapshot disk that gets no further write. Only a successful write ends a fault, so
  * every member would otherwise report that disk for as long as it stays idle.
  */
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { ClaimMeta, FileStore } from '../model/backend.js'
 

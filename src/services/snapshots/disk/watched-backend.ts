@@ -2,7 +2,7 @@
  * Puts a member's snapshot disk under the node's watchdog, so that calls fail if the disk hangs. Only
  * `prepare` is not watched.
  */
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import type { DiskWatchdog } from '../../storage/disk-watchdog.js'
 import type { FileStore } from '../model/backend.js'
 import { FaultProbe } from './fault-probe.js'

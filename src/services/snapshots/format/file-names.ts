@@ -1,6 +1,6 @@
 /** The names of a unit's files. They encode the order, so that it survives damage to the content. */
 import { createHash } from 'node:crypto'
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { evictOldest } from '../cache-limit.js'
 
 const folders = new Map<string, string>()

@@ -4,7 +4,7 @@
  */
 
 import zlib from 'node:zlib'
-import { nextTurn } from '../../../time/unfaked.js'
+import { nextTurn } from '../../../base/time/unfaked.js'
 import * as json from '../../../wire/json.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotMeta } from '../model/backend.js'

@@ -3,7 +3,7 @@
  * enforces claims. Claims are ordered by fencing token, and then by the owner's uid, because two sides of a
  * partition can issue the same token. Rule numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { SnapshotOwner } from '../snapshot-store.js'
 
 export interface ClaimMeta {

@@ -3,7 +3,7 @@
  * passes through a store that the application has wrapped.
  */
 
-import { processWide } from '../../../platform/process-wide.js'
+import { processWide } from '../../../base/platform/process-wide.js'
 import type { SnapshotOwner } from '../snapshot-store.js'
 
 /** The prefix of the units with which members probe a store. They have no snapshot, and belong to no cluster. */

@@ -4,7 +4,7 @@
  * A disk is judged by the time that its own member has waited for it. Its peers set the standard with the whole
  * time of their writes. So a long network path or a busy event loop can raise the standard, but makes no disk slow.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 /** The times of one write, or their means. */

@@ -5,7 +5,7 @@
  * `forgotten` if it is too old to tell.
  */
 import type { Affiliation } from '../../../cluster/service-runtime.js'
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Origin, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
 import { newestFirst } from './order.js'

@@ -4,8 +4,8 @@
  * `ChangeStore`, the same swap also stores a change.
  */
 
-import { SkeinError } from '../../../errors.js'
-import { systemClock } from '../../../time/clock.js'
+import { SkeinError } from '../../../base/errors.js'
+import { systemClock } from '../../../base/time/clock.js'
 import { storageError } from '../../storage/faults.js'
 import { evictOldest } from '../cache-limit.js'
 import { inSlices } from '../changes/slices.js'

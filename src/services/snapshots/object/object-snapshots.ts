@@ -1,7 +1,7 @@
 // The public snapshot store for S3 and similar object stores.
 
-import { optionsCheck } from '../../../options/argument.js'
-import { integer, text } from '../../../options/checks.js'
+import { optionsCheck } from '../../../base/options/argument.js'
+import { integer, text } from '../../../base/options/checks.js'
 import type { SnapshotStoreOptions } from '../disk/disk-snapshots.js'
 import { FencedStore } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'

@@ -1,5 +1,5 @@
 /** Sends commands through a client of `redis` or `ioredis`, as the application has configured it. */
-import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import type { Send } from './redis-changes.js'
 
 /** A connected client of the package `redis`, version 5 or later. */

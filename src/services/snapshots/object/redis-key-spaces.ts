@@ -3,7 +3,7 @@
  * ignore. A unit that such a release has claimed stays at its bare keys. Safety: owners fence each
  * other only at the same keys, so the first claim records the choice with a conditional write.
  */
-import { errorText } from '../../../errors.js'
+import { errorText } from '../../../base/errors.js'
 import { storageError } from '../../storage/faults.js'
 import { checkUnit } from '../fenced-store.js'
 import { folderOf } from '../format/file-names.js'

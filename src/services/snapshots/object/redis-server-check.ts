@@ -1,5 +1,5 @@
 /** Refuses a Redis that may lose what it has acknowledged. Settings can change at run time, so each claim checks. */
-import { errorText, SkeinError } from '../../../errors.js'
+import { errorText, SkeinError } from '../../../base/errors.js'
 import type { Send } from './redis-changes.js'
 import { timedRequest } from './request-timeouts.js'
 

@@ -1,8 +1,8 @@
 // The public snapshot store for Redis. It implements `ObjectStore` with hashes and Lua scripts.
 import { randomUUID } from 'node:crypto'
-import { SkeinError } from '../../../errors.js'
-import { optionsCheck } from '../../../options/argument.js'
-import { flag } from '../../../options/checks.js'
+import { SkeinError } from '../../../base/errors.js'
+import { optionsCheck } from '../../../base/options/argument.js'
+import { flag } from '../../../base/options/checks.js'
 import { claimantOf } from '../model/claimant.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import {

@@ -4,8 +4,8 @@
  * only by a compare-and-swap of its unit's record.
  */
 
-import { SkeinError } from '../../../errors.js'
-import { requireAnswer } from '../../../options/predicate.js'
+import { SkeinError } from '../../../base/errors.js'
+import { requireAnswer } from '../../../base/options/predicate.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { ObjectStore } from './object-store.js'
 

@@ -2,8 +2,8 @@
  * Asks the shortest prefix of the members that is a quorum, and the rest after a failure or a delay.
  * `IndexRelay` uses it, so that a round in a large cluster need not contact every member.
  */
-import type { Uid } from '../../../core/model/address.js'
-import type { ShellClock } from '../../../time/clock.js'
+import type { Uid } from '../../../base/address.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 
 /** `isQuorum` visits all voters, so a round calls it only about this often, not for each reply. */
 const QUORUM_CHECKS_MAX = 16

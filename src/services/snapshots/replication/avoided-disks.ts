@@ -8,10 +8,10 @@
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import type { Uid } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import type { Member } from '../../../core/model/model.js'
-import { backoffMs } from '../../../time/delays.js'
+import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import type { Member } from '../../../membership/model/model.js'
+import { backoffMs } from '../../../base/time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import { DiskSpeeds, type WriteTimes } from '../model/disk-speeds.js'
 

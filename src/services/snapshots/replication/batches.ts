@@ -4,7 +4,7 @@
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import { sleep } from '../../../time/delays.js'
+import { sleep } from '../../../base/time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 interface Round<Item, Result> {

@@ -6,9 +6,9 @@
  * or is slow, the unit's next preferred member replaces it (P2). Either step delays only that unit's save. Rule
  * numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
-import type { Member } from '../../../core/model/model.js'
-import type { ShellClock } from '../../../time/clock.js'
+import type { Uid } from '../../../base/address.js'
+import type { Member } from '../../../membership/model/model.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { isStorageError } from '../../storage/faults.js'
 import { RecordGroups } from '../changes/record-groups.js'
 import { encodeRecord } from '../format/change-record.js'

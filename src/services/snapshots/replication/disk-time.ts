@@ -1,5 +1,5 @@
 /** Measures how long this node waits for its own disk. Owners compare these times (model/disk-speeds.ts). */
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 
 /**
  * Starts a stopwatch, which returns whole milliseconds. It runs only while the event loop sleeps, so that a busy

@@ -4,8 +4,8 @@
  * (`stand-ins.ts`), or a restart, after which the holder has forgotten its seals.
  */
 import type { ServiceCluster } from '../../../cluster/service-runtime.js'
-import type { Uid } from '../../../core/model/address.js'
-import type { Member } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import type { Member } from '../../../membership/model/model.js'
 import { evictOldest } from '../cache-limit.js'
 
 interface LastReply {

@@ -10,7 +10,7 @@
  * cluster, or of another history (sequence of authority records). So this class also remembers the entries of
  * its own cluster and history, in memory. Rule numbers refer to docs/internals/rules.md.
  */
-import { contextNeutral } from '../../../platform/async-context.js'
+import { contextNeutral } from '../../../base/platform/async-context.js'
 import { HOLDERS_PREFIX } from '../../authority/quorum-index.js'
 import type { Directory, DirectoryRecord, SyncedDirectory } from '../../directory/directory.js'
 import { UNIT } from '../../directory/known-node.js'

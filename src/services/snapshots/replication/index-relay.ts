@@ -10,10 +10,10 @@
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import { isUid, type Uid } from '../../../core/model/address.js'
-import type { Member } from '../../../core/model/model.js'
-import { sizesOf } from '../../../core/model/size-thresholds.js'
-import { waitAtMost } from '../../../time/delays.js'
+import { isUid, type Uid } from '../../../base/address.js'
+import type { Member } from '../../../membership/model/model.js'
+import { sizesOf } from '../../../membership/model/size-thresholds.js'
+import { waitAtMost } from '../../../base/time/delays.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import { isStamp } from '../../authority/codec.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'

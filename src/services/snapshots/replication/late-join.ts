@@ -3,7 +3,7 @@
  * its disk forms a cluster at once, and a unit's holder may then join just after its new owner.
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import { AwakeTime } from '../../../time/awake-time.js'
+import { AwakeTime } from '../../../base/time/awake-time.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 export class LateJoin {

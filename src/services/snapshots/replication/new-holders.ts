@@ -4,7 +4,7 @@
  *
  * Safety: the unit keeps saving to the holders in its index entry meanwhile, so it loses no copy.
  */
-import type { Member } from '../../../core/model/model.js'
+import type { Member } from '../../../membership/model/model.js'
 import type { SnapshotMeta } from '../model/backend.js'
 import { compareClaims } from '../model/order.js'
 import type { Places } from './committer.js'

@@ -1,4 +1,4 @@
-import type { SkeinError } from '../../../errors.js'
+import type { SkeinError } from '../../../base/errors.js'
 import { isStorageError } from '../../storage/faults.js'
 
 /** Returns a storage error instead of throwing it, so that other members can stand in for a failed disk. */

@@ -1,6 +1,6 @@
 /** Chooses the members that hold a unit's replicas, by rendezvous hashing across hosts and zones. */
-import type { Member } from '../../../core/model/model.js'
-import { machineOf } from '../../../core/model/site.js'
+import type { Member } from '../../../membership/model/model.js'
+import { machineOf } from '../../../membership/model/site.js'
 import { hashText } from '../../../messaging/routing/hash.js'
 
 type Sited = Pick<Member, 'address' | 'host' | 'zone'>

@@ -4,9 +4,9 @@
  */
 
 import type { ServiceCluster } from '../../../cluster/service-runtime.js'
-import { isSkeinError, SkeinError } from '../../../errors.js'
-import { text } from '../../../options/checks.js'
-import type { ShellClock } from '../../../time/clock.js'
+import { isSkeinError, SkeinError } from '../../../base/errors.js'
+import { text } from '../../../base/options/checks.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { parse } from '../../../wire/json.js'
 import type { Authority } from '../../authority/authority.js'
 import type { Stamp } from '../../authority/protocol/record.js'

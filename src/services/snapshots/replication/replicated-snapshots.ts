@@ -2,8 +2,8 @@
 
 import type { Explained, SnapshotFacts } from '../../../cluster/diagnostics/explanation.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import type { DowningStrategy } from '../../../core/model/downing-strategy.js'
-import type { Member } from '../../../core/model/model.js'
+import type { DowningStrategy } from '../../../membership/model/downing-strategy.js'
+import type { Member } from '../../../membership/model/model.js'
 import type { Authority } from '../../authority/authority.js'
 import type { SyncedDirectory } from '../../directory/directory.js'
 import { FencedStore, type OnMissing } from '../fenced-store.js'

@@ -7,8 +7,8 @@
  * `removalMs`, it names only those that are known to be back.
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import type { Uid } from '../../../core/model/address.js'
-import { AwakeTime } from '../../../time/awake-time.js'
+import type { Uid } from '../../../base/address.js'
+import { AwakeTime } from '../../../base/time/awake-time.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { HolderIndex } from './holder-index.js'
 import { LateJoin } from './late-join.js'

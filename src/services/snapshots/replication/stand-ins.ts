@@ -11,7 +11,7 @@
  * Rule numbers refer to docs/internals/rules.md.
  */
 import type { ServiceCluster } from '../../../cluster/service-runtime.js'
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { evictOldest } from '../cache-limit.js'
 import { isPosition } from '../format/metadata.js'
 import type { Holding, SnapshotPosition, UnitRecord } from '../model/backend.js'

@@ -2,8 +2,8 @@
  * Decides which members a survey must ask about a unit, and which of them its next owner must query. A survey
  * is the coordinator's read of the holder index on behalf of owners (see index-relay.ts).
  */
-import type { Uid } from '../../../core/model/address.js'
-import type { Member } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import type { Member } from '../../../membership/model/model.js'
 import { readNames } from '../../storage/former-node-ids.js'
 import { evictOldest } from '../cache-limit.js'
 import { isClaim, isPosition } from '../format/metadata.js'

@@ -2,8 +2,8 @@
  * Which member should be the standby, which keeps a copy of the coordinator's table of units and locks (B3).
  * Rule numbers refer to docs/internals/rules.md.
  */
-import type { Member } from '../../../core/model/model.js'
-import { machineOf } from '../../../core/model/site.js'
+import type { Member } from '../../../membership/model/model.js'
+import { machineOf } from '../../../membership/model/site.js'
 
 export type Place = Pick<Member, 'uid' | 'address' | 'status' | 'upNumber' | 'host' | 'zone' | 'dataCenter'>
 

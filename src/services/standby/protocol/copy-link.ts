@@ -3,7 +3,7 @@
  * `Primary` numbers the changes of its table with rising *positions*, and has one link for each standby. A
  * new link starts with all keys unsent, and so copies the whole table, page by page.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { type Change, STANDBY_LIMITS, type TermId, type Update, type Value } from './messages.js'
 
 export class CopyLink {

@@ -2,7 +2,7 @@
  * What the coordinator sends to the copies of its table, which says who holds each unit and lock. Rule
  * numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 
 export const STANDBY_LIMITS = {
   /** Entries in one message. */

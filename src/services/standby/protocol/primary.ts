@@ -5,7 +5,7 @@
  * Each change has a position. A grant may take effect once `stored` has reached its position.
  * Rule numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { chooseStandby, drawbackOf, type Place } from './choice.js'
 import { CopyLink } from './copy-link.js'
 import type { CopyStore } from './copy-store.js'

@@ -3,7 +3,7 @@
  * names, and uses the first that arrives in full. Reading *seals* a copy: it then refuses updates of earlier
  * terms. Rule numbers refer to docs/internals/rules.md.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import {
   type Answer,
   type Emit,

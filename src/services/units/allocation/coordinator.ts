@@ -10,11 +10,11 @@
  * stopped.
  */
 
-import type { Uid } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import { memoized } from '../../../core/model/memoized.js'
-import type { ClusterState, Member, MemberStatus } from '../../../core/model/model.js'
-import { siteOf } from '../../../core/model/site.js'
+import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import { memoized } from '../../../membership/model/memoized.js'
+import type { ClusterState, Member, MemberStatus } from '../../../membership/model/model.js'
+import { siteOf } from '../../../membership/model/site.js'
 import { isObsoleteOffer } from '../../../wire/previous-release.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { Eligibility } from './eligibility.js'

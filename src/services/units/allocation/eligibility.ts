@@ -1,5 +1,5 @@
 /** Selects the members that may get each unit of a group: those that can load its states, if there are any. */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Candidate } from './placement.js'
 
 interface Selection {

@@ -5,7 +5,7 @@
  * The allocation machine derives terms from this date. A date that is behind could give fencing tokens below
  * those of an earlier cluster.
  */
-import { startOf, type Uid } from '../../../core/model/address.js'
+import { startOf, type Uid } from '../../../base/address.js'
 
 export class LatestDate {
   /** The offset from this process's monotonic clock to the date. */

@@ -2,8 +2,8 @@
  * The inputs and effects of the allocation machine, and the messages between members. Rules such as B1 and T1
  * are in docs/internals/rules.md. The table is the coordinator's replicated list of who holds what.
  */
-import type { Uid } from '../../../core/model/address.js'
-import type { ClusterEvent, ClusterState, ReportedDate } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import type { ClusterEvent, ClusterState, ReportedDate } from '../../../membership/model/model.js'
 import type { Offer } from './offer.js'
 
 /** A coordinator's period of office. Term numbers only rise. */

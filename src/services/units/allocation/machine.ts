@@ -6,10 +6,10 @@
  * `UnitService` feeds it inputs and performs its effects.
  */
 
-import type { Uid } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import { memoized } from '../../../core/model/memoized.js'
-import type { ClusterEvent, ClusterState } from '../../../core/model/model.js'
+import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import { memoized } from '../../../membership/model/memoized.js'
+import type { ClusterEvent, ClusterState } from '../../../membership/model/model.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { Coordinator } from './coordinator.js'
 import { termAt, termStart } from './fencing-token.js'

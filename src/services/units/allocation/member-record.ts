@@ -3,7 +3,7 @@
  * that it may still hold. It also builds the member's assignment (`orders` on the wire), which is repeated
  * until a report shows that the member has applied it.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { AllocationMessage, Claim, Term } from './machine-io.js'
 import type { Offer } from './offer.js'
 

@@ -1,5 +1,5 @@
 /** An offer declares that a member can run a group of units. This file also derives the units' names. */
-import { SHARD_SIGN } from '../../../core/model/shard-sign.js'
+import { SHARD_SIGN } from '../../../membership/model/shard-sign.js'
 
 export interface Offer {
   /** The name that the user has declared. */

@@ -1,7 +1,7 @@
 /** Chooses the owner of an unsharded unit from the members' offers. */
 
-import type { Uid } from '../../../core/model/address.js'
-import type { Site } from '../../../core/model/site.js'
+import type { Uid } from '../../../base/address.js'
+import type { Site } from '../../../membership/model/site.js'
 import type { Offer } from './offer.js'
 
 export interface Candidate {

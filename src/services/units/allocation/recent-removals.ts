@@ -1,7 +1,7 @@
 /** The members that have failed lately. Only placement depends on them, because leases decide when a unit is free. */
-import type { Uid } from '../../../core/model/address.js'
-import type { ClusterEvent } from '../../../core/model/model.js'
-import { siteOf } from '../../../core/model/site.js'
+import type { Uid } from '../../../base/address.js'
+import type { ClusterEvent } from '../../../membership/model/model.js'
+import { siteOf } from '../../../membership/model/site.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { Sited } from './placement.js'
 

@@ -1,5 +1,5 @@
 /** The member's side of allocation: starts and stops assigned units, and reports until acknowledged. */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { fencingToken } from './fencing-token.js'
 import { type AllocationEffect, type AllocationMessage, isSameTerm, type Term } from './machine-io.js'

@@ -5,9 +5,9 @@
  * Liveness: `#targetOf` decides for both `assign` and `take`, so no shard is revoked only to be handed back.
  */
 
-import type { Uid } from '../../../core/model/address.js'
-import { mix } from '../../../core/model/hash.js'
-import { memoized } from '../../../core/model/memoized.js'
+import type { Uid } from '../../../base/address.js'
+import { mix } from '../../../base/hash.js'
+import { memoized } from '../../../membership/model/memoized.js'
 import { type Candidate, hashOf } from './placement.js'
 import { zoneQuotas } from './zone-quotas.js'
 

@@ -2,7 +2,7 @@
  * Computes shard quotas for members in zones. Zones get equal shares, and so do the members within a zone. No
  * member gets more than twice the mean (rounded up), which protects a zone with few members.
  */
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Candidate } from './placement.js'
 
 const SHARE_MAX = 2

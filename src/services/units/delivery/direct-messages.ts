@@ -2,7 +2,7 @@
  * The messages that `unit-proxy.ts` has sent at once, bypassing `MessageBuffer`, and that are still in
  * flight. Their totals count against the buffer's limits.
  */
-import { type Linked, LinkedList } from '../../../platform/linked-list.js'
+import { type Linked, LinkedList } from '../../../base/platform/linked-list.js'
 import type { HeldLoad } from './buffer-limits.js'
 
 export interface Listed<T> extends Linked<T> {

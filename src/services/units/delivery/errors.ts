@@ -3,7 +3,7 @@
  * whether a failed attempt may be repeated.
  */
 import type { DeliveryStep } from '../../../cluster/events/handler-failure.js'
-import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../errors.js'
+import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../base/errors.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { CutOffError, causeIn, UnsentError } from '../../../messaging/failures.js'
 import { InvalidMessageError } from '../../../messaging/invalid-message.js'

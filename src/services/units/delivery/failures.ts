@@ -1,7 +1,7 @@
 /** Records in the directory why a unit keeps failing, so that its callers on any node are told the cause. */
 import { internal } from '../../../cluster/events/hub.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import type { Member } from '../../../core/model/model.js'
+import type { Member } from '../../../membership/model/model.js'
 import { textOf } from '../../../messaging/failures.js'
 import type { Directory } from '../../directory/directory.js'
 

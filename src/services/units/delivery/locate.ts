@@ -1,8 +1,8 @@
 /** Locates a unit from its directory record and the membership. */
 
-import { isUid, type Uid } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import type { ClusterState } from '../../../core/model/model.js'
+import { isUid, type Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import type { ClusterState } from '../../../membership/model/model.js'
 import type { DirectoryRecord } from '../../directory/directory.js'
 import type { UnitLocation } from './message-buffer.js'
 

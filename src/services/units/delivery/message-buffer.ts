@@ -9,9 +9,9 @@
  *
  * A message that would be sent at once may bypass the buffer: see `allowsDirect`.
  */
-import type { Uid } from '../../../core/model/address.js'
-import { Deadline, DeadlineHeap } from '../../../time/deadlines.js'
-import { backoffMs } from '../../../time/delays.js'
+import type { Uid } from '../../../base/address.js'
+import { Deadline, DeadlineHeap } from '../../../base/time/deadlines.js'
+import { backoffMs } from '../../../base/time/delays.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { exceededLimit, type HeldLoad } from './buffer-limits.js'
 import { DELIVERY_LIMITS } from './limits.js'

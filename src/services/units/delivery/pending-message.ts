@@ -4,7 +4,7 @@
  */
 
 import type { AsyncResource } from 'node:async_hooks'
-import type { Uid } from '../../../core/model/address.js'
+import type { Uid } from '../../../base/address.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import type { MessageHeaders } from '../../../messaging/headers.js'

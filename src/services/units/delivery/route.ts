@@ -1,6 +1,6 @@
 /** Caches what all messages to one unit share: their prefix, and the unit's location. */
 
-import type { ClusterState } from '../../../core/model/model.js'
+import type { ClusterState } from '../../../membership/model/model.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { Directory, DirectoryRecord } from '../../directory/directory.js'
 import { addressOf } from '../unit-names.js'

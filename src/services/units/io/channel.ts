@@ -3,8 +3,8 @@
  */
 
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import type { Uid } from '../../../core/model/address.js'
-import { memberByUid } from '../../../core/model/member-index.js'
+import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
 import type { AllocationMessage } from '../allocation/machine-io.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { encodeAllocation } from './codec.js'

@@ -3,7 +3,7 @@
  * `json.keyed` gives a field's name on the wire.
  */
 
-import { isUid } from '../../../core/model/address.js'
+import { isUid } from '../../../base/address.js'
 import * as json from '../../../wire/json.js'
 import { REPORT_EXTRAS } from '../../../wire/previous-release.js'
 import type { AllocationMessage, Term } from '../allocation/machine-io.js'

@@ -1,5 +1,5 @@
 /** Errors for units that are starting, fenced or abandoned. */
-import { isSkeinError, SkeinError } from '../../../errors.js'
+import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { textOf } from '../../../messaging/failures.js'
 
 export const STARTING =

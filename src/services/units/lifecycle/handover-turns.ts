@@ -5,7 +5,7 @@
  *
  * Safety: a waiting shard runs under the lease, and the node reports it as held.
  */
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
 
 export interface LeavingShard {

@@ -4,8 +4,8 @@
  * the unit first saves.
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import type { Member } from '../../../core/model/model.js'
-import { SkeinError } from '../../../errors.js'
+import type { Member } from '../../../membership/model/model.js'
+import { SkeinError } from '../../../base/errors.js'
 import type { SnapshotPosition } from '../../snapshots/model/backend.js'
 import type { UnitClaim, WriteGuard } from '../../snapshots/unit-claim.js'
 

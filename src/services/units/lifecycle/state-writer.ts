@@ -6,9 +6,9 @@
  * owner may be on a disk that is unavailable, and only a snapshot with this owner's fencing token outranks
  * it.
  */
-import { whenDone } from '../../../platform/now-or-later.js'
-import { systemClock } from '../../../time/clock.js'
-import { Deferred } from '../../../time/deferred.js'
+import { whenDone } from '../../../base/platform/now-or-later.js'
+import { systemClock } from '../../../base/time/clock.js'
+import { Deferred } from '../../../base/time/deferred.js'
 import { type Checkpoint, wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import type { UnitClaim } from '../../snapshots/unit-claim.js'
 import { type BeginWrite, WriteBatches } from './write-batches.js'

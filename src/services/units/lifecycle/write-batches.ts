@@ -2,8 +2,8 @@
  * Begins the writes of all units on a node in one loop, at the end of an event loop turn, so that the store gets
  * them as a batch. Under load, the next batch grows while the previous one is in flight.
  */
-import { inCleanContext } from '../../../platform/async-context.js'
-import type { ShellClock } from '../../../time/clock.js'
+import { inCleanContext } from '../../../base/platform/async-context.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { turnEnds } from '../../snapshots/changes/slices.js'
 import { UNIT_LIMITS } from '../limits.js'
 

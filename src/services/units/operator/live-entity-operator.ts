@@ -9,11 +9,11 @@ import {
   type StoredEntity,
   staleText,
 } from '../../../cluster/entity-operator.js'
-import { SkeinError } from '../../../errors.js'
-import { text } from '../../../options/checks.js'
-import { needsAction } from '../../../options/default-logger.js'
-import { InvalidOptionError } from '../../../options/invalid-option.js'
-import { Reader } from '../../../options/reader.js'
+import { SkeinError } from '../../../base/errors.js'
+import { text } from '../../../base/options/checks.js'
+import { needsAction } from '../../../base/options/default-logger.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
+import { Reader } from '../../../base/options/reader.js'
 import * as json from '../../../wire/json.js'
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'

@@ -1,7 +1,7 @@
 /** Replaces the snapshot of a singleton or job: the unit stops, and its next claim writes the imported one. */
-import type { ShellClock } from '../../../time/clock.js'
-import { Deferred } from '../../../time/deferred.js'
-import { waitAtMost } from '../../../time/delays.js'
+import type { ShellClock } from '../../../base/time/clock.js'
+import { Deferred } from '../../../base/time/deferred.js'
+import { waitAtMost } from '../../../base/time/delays.js'
 import { wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import type { SnapshotOwner } from '../../snapshots/snapshot-store.js'
 import type { UnitClaim } from '../../snapshots/unit-claim.js'

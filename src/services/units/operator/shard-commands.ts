@@ -1,5 +1,5 @@
 /** Executes an operator's commands on the owner of a shard. */
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import * as json from '../../../wire/json.js'
 import type { EntityInfo } from '../sharding/entity-list.js'
 import type { StateType } from '../state/state-type.js'

@@ -3,9 +3,9 @@
  * topic, because every message to such a unit goes to the application's handler.
  */
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import { memberByUid } from '../../../core/model/member-index.js'
-import { isSkeinError, SkeinError } from '../../../errors.js'
-import { sleep } from '../../../time/delays.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import { isSkeinError, SkeinError } from '../../../base/errors.js'
+import { sleep } from '../../../base/time/delays.js'
 import * as json from '../../../wire/json.js'
 import type { WorkPermit } from '../../coordination/permit.js'
 import type { Directory } from '../../directory/directory.js'

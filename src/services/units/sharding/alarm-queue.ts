@@ -8,8 +8,8 @@
  * A name that has reached its `alarmConcurrency` skips its turns, so its waiting alarms take no slots from others.
  */
 import { turnsOf } from '../../../messaging/flow/backlog.js'
-import type { ShellClock } from '../../../time/clock.js'
-import { waitAtMost } from '../../../time/delays.js'
+import type { ShellClock } from '../../../base/time/clock.js'
+import { waitAtMost } from '../../../base/time/delays.js'
 import { UNIT_LIMITS } from '../limits.js'
 
 /** Never rejects. */

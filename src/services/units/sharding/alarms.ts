@@ -4,9 +4,9 @@
  */
 import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
-import { inCleanContext } from '../../../platform/async-context.js'
-import type { ShellClock } from '../../../time/clock.js'
-import { backoffMs } from '../../../time/delays.js'
+import { inCleanContext } from '../../../base/platform/async-context.js'
+import type { ShellClock } from '../../../base/time/clock.js'
+import { backoffMs } from '../../../base/time/delays.js'
 import { UNIT_LIMITS } from '../limits.js'
 
 /** What the node provides to the alarms of a shard. */

@@ -2,12 +2,12 @@
  * One instance of an entity, from its start to its stop. It owns the context, so a context that outlives its
  * instance cannot act on the next one.
  */
-import { SkeinError } from '../../../errors.js'
+import { SkeinError } from '../../../base/errors.js'
 import { isBytes, isThenable, notBytes } from '../../../messaging/bytes.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { noteHandler } from '../../../messaging/turns/running-turn.js'
-import { InvalidOptionError } from '../../../options/invalid-option.js'
-import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
+import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { type Mailbox, showCertificate } from '../delivery/mailbox.js'
 import { unlessFenced } from '../lifecycle/errors.js'
 import { nothingToSave, withReceipt } from '../save.js'

@@ -1,6 +1,6 @@
 /** Lists entities by querying each shard in bounded pages. Listing starts no entity. */
 
-import { SkeinError } from '../../../errors.js'
+import { SkeinError } from '../../../base/errors.js'
 import * as json from '../../../wire/json.js'
 import { hashOf } from '../allocation/placement.js'
 import { shardQuery } from '../delivery/protocol.js'

@@ -5,7 +5,7 @@
  * A checkpoint copies no state: its bytes are written later, if at all, while entities keep changing. An undo
  * log lets it reconstruct the entries as they were.
  */
-import { type ShellClock, systemClock } from '../../../time/clock.js'
+import { type ShellClock, systemClock } from '../../../base/time/clock.js'
 import type { Checkpoint } from '../../snapshots/changes/checkpoint.js'
 import { inSlices, type Sliced, visitAll } from '../../snapshots/changes/slices.js'
 import { changeOf } from '../../snapshots/format/change.js'

@@ -11,7 +11,7 @@
  * The last rule can let in further slow handlers. They get twice the time before the next signal, so that the shard
  * becomes idle under constant load. `UnitSupervisor` counts the messages here, and `receiver.ts` asks.
  */
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
 
 /** The handlers that ran when their signal aborted, and how long the shard may stay open and may drain for them. */

@@ -2,7 +2,7 @@
  * Tracks idle entities in the order in which they became idle, with one timer for all. A shard uses it for
  * `passivateAfterMs`. All entries have the same timeout, so the first in the map expires first.
  */
-import type { ShellClock } from '../../../time/clock.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 
 export class IdleTracker<T> {
   readonly #sinceMs = new Map<T, number>()

@@ -6,7 +6,7 @@
  * snapshot store. For data of releases before 0.3.0 it is inferred from the shards in which entities are
  * stored.
  */
-import { InvalidOptionError } from '../../../options/invalid-option.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import type { Directory } from '../../directory/directory.js'
 import { atOnce } from '../../snapshots/changes/slices.js'
 import { readTable } from '../../snapshots/format/entity-table.js'

@@ -1,7 +1,7 @@
 /** Tells the entities of a shard to stop, and bounds the wait for those that do not. */
-import { SkeinError } from '../../../errors.js'
-import { sharedController, whenAborted } from '../../../options/signals.js'
-import type { ShellClock } from '../../../time/clock.js'
+import { SkeinError } from '../../../base/errors.js'
+import { sharedController, whenAborted } from '../../../base/options/signals.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import type { Mailbox } from '../delivery/mailbox.js'
 import { abandoned } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'

@@ -5,7 +5,7 @@
  * of the state and compare the results.
  */
 import { inspect, types } from 'node:util'
-import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import type { Fallback } from './declared-fallbacks.js'
 import {
   type Difference,

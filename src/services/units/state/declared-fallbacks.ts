@@ -3,7 +3,7 @@
  * result that equals it, such as a list that a filter has emptied. The schema inside the fallback can.
  */
 import { schemaOf } from '../../../messaging/codecs/shape.js'
-import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
+import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
 import { type Fields, isObject } from './values.js'
 
 /** The result is undefined if the value is invalid. */

@@ -3,7 +3,7 @@
  * succeed, so that the alarm is retried after a throw or a crash. Within `alarm`, a successful `save()` applies
  * them too, because the saved alarm must belong to the saved state.
  */
-import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
+import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
 import type { LiveState, SaveParticipant } from './live-state.js'
 
 type Metadata = Pick<LiveState, 'alarmAtMs' | 'isDeleted'>

@@ -5,7 +5,7 @@
 
 import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { isBytes } from '../../../messaging/bytes.js'
-import type { NowOrLater } from '../../../platform/now-or-later.js'
+import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import type { UnitAnswer } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 

@@ -4,7 +4,7 @@
  */
 import { types } from 'node:util'
 import { type Refuse, type StandardSchema, validate } from '../../../messaging/codecs/shape.js'
-import { type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import type { Path } from './differences.js'
 import { copyOf, defineField, type Fields, isObject } from './values.js'
 

@@ -4,7 +4,7 @@
  * if user code has assigned a value that is not stored yet.
  */
 
-import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import type { Turn, TurnState } from '../turns/turn.js'
 import { type Output, UnsavedTurns } from '../turns/unsaved-turns.js'
 import type { UnitAnswer } from '../unit.js'

@@ -5,7 +5,7 @@
  * This file compares *contents*: decoded bodies, to which no schema has been applied.
  */
 import { inspect, isDeepStrictEqual, types } from 'node:util'
-import { andThen, type NowOrLater } from '../../../platform/now-or-later.js'
+import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
 import { differencesBetween, type Path } from './differences.js'
 import { invalidState, NOT_SAVED, refusal, type StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'

@@ -1,6 +1,6 @@
 /** Tells whether a message goes to a handler that was declared with `{ readOnly: true }`. */
 
-import { processWide } from '../../../platform/process-wide.js'
+import { processWide } from '../../../base/platform/process-wide.js'
 import { firstName } from '../delivery/protocol.js'
 
 /** A value that cannot be modified at any depth. */

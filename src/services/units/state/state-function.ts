@@ -4,8 +4,8 @@
  */
 import { isThenable } from '../../../messaging/bytes.js'
 import { textOf } from '../../../messaging/failures.js'
-import { InvalidOptionError } from '../../../options/invalid-option.js'
-import type { Logger } from '../../../options/types.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
+import type { Logger } from '../../../base/options/types.js'
 import { DeclaredFields, sourceDigestOf, splitDigests } from './declared-fields.js'
 import type { Path } from './differences.js'
 import { lend } from './shared-objects.js'

@@ -1,7 +1,7 @@
 /** Reads the declarations that have a `state`. */
-import { callable } from '../../../options/checks.js'
-import { InvalidOptionError } from '../../../options/invalid-option.js'
-import { namesOf, Reader } from '../../../options/reader.js'
+import { callable } from '../../../base/options/checks.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
+import { namesOf, Reader } from '../../../base/options/reader.js'
 import { type HostedUnit, offerPersisted } from '../host.js'
 import type { UnitService } from '../unit-service.js'
 import type {

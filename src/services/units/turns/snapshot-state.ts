@@ -1,5 +1,5 @@
 /** Makes the messages of an entity or job with a hand-written `snapshot` all or nothing, as `LiveState` does. */
-import { andThen, type NowOrLater, whenDone } from '../../../platform/now-or-later.js'
+import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { HeldResponse, keptAnswer, type TurnResult, throwing } from '../state/held-response.js'
 import { UndoPoint } from '../state/undo-point.js'
 import type { UnitAnswer } from '../unit.js'

@@ -12,7 +12,7 @@ import {
 } from '../../../../src/lab/accuracy/protocols/swim/settings.js'
 import { type SwimMessage, SwimNode } from '../../../../src/lab/accuracy/protocols/swim/swim-node.js'
 import { ALL, type Testbed } from '../../../../src/lab/accuracy/protocols/testbed.js'
-import { createRandom } from '../../../../src/time/random.js'
+import { createRandom } from '../../../../src/base/time/random.js'
 
 function cluster(size: number, seed: number, settings: SwimSettings = SWIM): Testbed {
   return new DatagramWorld<SwimMessage>({ size, seed }, (port) => new SwimNode(port, settings))

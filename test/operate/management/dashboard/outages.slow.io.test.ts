@@ -2,10 +2,10 @@
 import { join } from 'node:path'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { type Cluster, createTransport, message } from '../../../../src/index.js'
+import { type Cluster, createTransport, message } from '../../../../src/node/index.js'
 import type { ManagementOptions } from '../../../../src/operate/management/options.js'
 import { serveManagement } from '../../../../src/operate/management/server.js'
-import { nodesOf } from '../../../frameworks/support.js'
+import { nodesOf } from '../../../integrations/frameworks/support.js'
 import { hasChromium, launchChromium, newPage } from '../../../support/browser.js'
 
 const POD = 'checkout-service-7d9f8b6c5d-'

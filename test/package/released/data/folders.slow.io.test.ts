@@ -16,8 +16,8 @@ import {
   manual,
   message,
   on,
-} from '../../../../src/index.js'
-import { memoryNetwork } from '../../../../src/subpaths/testing.js'
+} from '../../../../src/node/index.js'
+import { memoryNetwork } from '../../../../src/node/subpaths/testing.js'
 import { folderForFile } from '../../../support/folders.js'
 import { PREVIOUS_RELEASE } from '../previous.js'
 

@@ -4,10 +4,10 @@
  */
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { contactJson, readContact } from '../../../../src/bootstrap/contact.js'
+import { contactJson, readContact } from '../../../../src/discovery/bootstrap/contact.js'
 import { VIEW } from '../../../../src/cluster/client-views.js'
-import { decodeFrame, encodeFrame } from '../../../../src/frameworks/nestjs/protocol.js'
-import { decodePacket, encodePacket } from '../../../../src/frameworks/socket-io/packet-codec.js'
+import { decodeFrame, encodeFrame } from '../../../../src/integrations/frameworks/nestjs/protocol.js'
+import { decodePacket, encodePacket } from '../../../../src/integrations/frameworks/socket-io/packet-codec.js'
 import { pack, unpack } from '../../../../src/messaging/broadcast/protocol.js'
 import { decodeHeaders, encodeHeaders } from '../../../../src/messaging/headers.js'
 import { decodeIssues, encodeIssues } from '../../../../src/messaging/invalid-message.js'

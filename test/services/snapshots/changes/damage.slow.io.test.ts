@@ -1,7 +1,7 @@
 import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { keepMajority } from '../../../../src/core/downing/strategies/keep-majority.js'
+import { keepMajority } from '../../../../src/membership/downing/strategies/keep-majority.js'
 import { diskBackendIn } from '../../../../src/services/snapshots/disk/disk-backend.js'
 import { folderOf } from '../../../../src/services/snapshots/format/file-names.js'
 import type { SnapshotClaim } from '../../../../src/services/snapshots/snapshot-store.js'

@@ -1,5 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { type Cluster, keepMajority, type Sharded } from '../../../../src/index.js'
+import { type Cluster, keepMajority, type Sharded } from '../../../../src/node/index.js'
 import { LoggedBackend } from '../../../../src/services/snapshots/changes/logged-backend.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { counterOnly, shard } from '../../units/shard.js'

@@ -6,7 +6,7 @@ import { AvoidedDisks } from '../../../../src/services/snapshots/replication/avo
 import { Committer, type CommitterParts } from '../../../../src/services/snapshots/replication/committer.js'
 import type { OnFault } from '../../../../src/services/storage/faults.js'
 import type { Storage } from '../../../../src/services/storage/storage.js'
-import { systemClock } from '../../../../src/time/clock.js'
+import { systemClock } from '../../../../src/base/time/clock.js'
 import { member, ScriptedNode } from '../../units/scripted-node.js'
 
 export async function storeOn(files: FileStore, storage: Storage, onFault: OnFault, compactBytesMin = 1000) {

@@ -2,8 +2,8 @@
 import { cp, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import { dispatch, joinCluster, message, on } from '../../../../src/index.js'
-import { silent } from '../../../../src/options/network.js'
+import { dispatch, joinCluster, message, on } from '../../../../src/node/index.js'
+import { silent } from '../../../../src/transport/network-options.js'
 import { folderForTest } from '../../../support/folders.js'
 import { changedAt, logRecord } from '../../storage/level-files.js'
 

@@ -5,7 +5,7 @@ import { readTable } from '../../../../src/services/snapshots/format/entity-tabl
 import type { SnapshotClaim } from '../../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../../src/services/snapshots/unit-claim.js'
 import { EntityStates } from '../../../../src/services/units/sharding/entity-states.js'
-import { createRandom } from '../../../../src/time/random.js'
+import { createRandom } from '../../../../src/base/time/random.js'
 
 export type Contents = Readonly<Record<string, string>>
 

@@ -1,6 +1,6 @@
 /** P2: a full or hung disk delays no save for long, and no deploy. */
 import { describe, expect, test } from 'vitest'
-import type { Cluster } from '../../../../src/index.js'
+import type { Cluster } from '../../../../src/node/index.js'
 import { valuesOn } from './values.js'
 
 const IDS = [...'abcdefghijkl']

@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { DiskSpeeds } from '../../../../src/services/snapshots/model/disk-speeds.js'
 import { startDiskTime } from '../../../../src/services/snapshots/replication/disk-time.js'
-import { systemClock } from '../../../../src/time/clock.js'
+import { systemClock } from '../../../../src/base/time/clock.js'
 
 function disksOf(members: number) {
   const speeds = new DiskSpeeds()

@@ -1,6 +1,6 @@
 /** P1: what an earlier owner has left on a disk never overrides an acknowledged save or discard. */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../../src/index.js'
+import type { Cluster } from '../../../../src/node/index.js'
 import { valuesOn } from './values.js'
 
 const BYTES = Uint8Array.of(1)

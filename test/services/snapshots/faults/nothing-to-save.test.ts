@@ -1,6 +1,6 @@
 /** A `save()` that has no state to store rejects, and says what to change. */
 import { expect, test } from 'vitest'
-import type { Cluster, Unit, UnitContext } from '../../../../src/index.js'
+import type { Cluster, Unit, UnitContext } from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 
 type Save = (context: UnitContext) => Promise<undefined>

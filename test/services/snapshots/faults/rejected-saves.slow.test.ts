@@ -1,6 +1,6 @@
 /** P2: the writer keeps an index entry current after its last save was rejected. */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../../src/index.js'
+import type { Cluster } from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 
 const UNIT = 'job'

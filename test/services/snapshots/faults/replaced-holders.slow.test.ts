@@ -1,7 +1,7 @@
 /** The index follows the copies while the holders of an idle unit are replaced, whatever the writer's disk does. */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../../src/index.js'
-import { diskOf } from '../../../../src/test-cluster/test-process.js'
+import type { Cluster } from '../../../../src/node/index.js'
+import { diskOf } from '../../../../src/node/test-cluster/test-process.js'
 import { valuesOn } from './values.js'
 
 const UNIT = 'values#0'

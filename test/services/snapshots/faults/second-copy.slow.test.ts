@@ -1,7 +1,7 @@
 /** P6: a save waits for a second copy while a second disk is available. */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../../src/index.js'
-import type { TestCluster } from '../../../../src/subpaths/testing.js'
+import type { Cluster } from '../../../../src/node/index.js'
+import type { TestCluster } from '../../../../src/node/subpaths/testing.js'
 import { valuesOn } from './values.js'
 
 type Outage = (test: TestCluster, owner: Cluster, others: readonly Cluster[]) => () => void

@@ -1,8 +1,8 @@
 /** P2: a disk that is much slower than its peers is named, and replaced if that costs no copy. */
 import { expect, test } from 'vitest'
-import type { Cluster } from '../../../../src/index.js'
-import type { TestClusterOptions } from '../../../../src/subpaths/testing.js'
-import { diskOf } from '../../../../src/test-cluster/test-process.js'
+import type { Cluster } from '../../../../src/node/index.js'
+import type { TestClusterOptions } from '../../../../src/node/subpaths/testing.js'
+import { diskOf } from '../../../../src/node/test-cluster/test-process.js'
 import { valuesOn } from './values.js'
 
 const SLOW_MS = 400

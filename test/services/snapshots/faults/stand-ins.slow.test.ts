@@ -1,6 +1,6 @@
 /** P7: repaired copies count for the indexed holders while the writer is unreachable. All times are virtual. */
 import { expect, test } from 'vitest'
-import { type Cluster, keepMajority } from '../../../../src/index.js'
+import { type Cluster, keepMajority } from '../../../../src/node/index.js'
 import { valuesOn } from './values.js'
 
 const UNIT = 'values#0'

@@ -1,6 +1,6 @@
 /** Nodes in virtual time that keep values on their own disks, in entities and in a hosted unit. */
-import { type Cluster, keepMajority, type Sharded, type UnitContext } from '../../../../src/index.js'
-import type { TestClusterOptions } from '../../../../src/subpaths/testing.js'
+import { type Cluster, keepMajority, type Sharded, type UnitContext } from '../../../../src/node/index.js'
+import type { TestClusterOptions } from '../../../../src/node/subpaths/testing.js'
 import { testCluster } from '../../../support/test-cluster.js'
 
 export type Kind = 'entity' | 'hosted'

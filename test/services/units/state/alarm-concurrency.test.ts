@@ -1,6 +1,6 @@
 /** The bound on the alarms of one name that run at once. */
 import { expect, it } from 'vitest'
-import type { Sharded } from '../../../../src/index.js'
+import type { Sharded } from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 
 const dueSoon = {

@@ -1,6 +1,6 @@
 /** The stored alarm of an entity. */
 import { describe, expect, it, vi } from 'vitest'
-import type { Cluster, Sharded } from '../../../../src/index.js'
+import type { Cluster, Sharded } from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { app, type Handler } from './app.js'
 

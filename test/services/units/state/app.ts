@@ -8,7 +8,7 @@ import {
   type StatefulEntityContext,
   type StatefulShardedOptions,
   type StatefulSingletonOptions,
-} from '../../../../src/index.js'
+} from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { statesIn } from '../shard.js'
 

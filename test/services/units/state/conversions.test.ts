@@ -3,7 +3,7 @@ import { type } from 'arktype'
 import * as v from 'valibot'
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { json, jsonCodec } from '../../../../src/index.js'
+import { json, jsonCodec } from '../../../../src/node/index.js'
 import { StateFormat } from '../../../../src/services/units/state/state-format.js'
 import { app, KINDS, type State, set } from './app.js'
 

@@ -4,7 +4,7 @@ import { PassThrough } from 'node:stream'
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { json, jsonCodec } from '../../../../src/index.js'
+import { json, jsonCodec } from '../../../../src/node/index.js'
 import { app, type Handler, KINDS, type Options, type State, set } from './app.js'
 
 const initial = () => ({ isOn: false, nested: { n: 0 }, list: [1, { n: 0 }], empty: [] })

@@ -9,7 +9,7 @@ import {
   on,
   type StatefulEntityContext,
   type UnitContext,
-} from '../../../../src/index.js'
+} from '../../../../src/node/index.js'
 import { TEST_SEED } from '../../../support/seed.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import {

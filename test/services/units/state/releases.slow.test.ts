@@ -1,7 +1,7 @@
 /** What a release that changes the declaration does to stored states. */
 import { describe, expect, it, vi } from 'vitest'
 import { z } from 'zod'
-import { json, jsonCodec } from '../../../../src/index.js'
+import { json, jsonCodec } from '../../../../src/node/index.js'
 import { writeRecord } from '../../../../src/services/units/state/stored-record.js'
 import { app, type Options, type State, set } from './app.js'
 

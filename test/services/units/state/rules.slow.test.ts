@@ -1,7 +1,7 @@
 /** The rules of docs/guides/state.md, one situation at a time. */
 import { describe, expect, it, vi } from 'vitest'
 import { z } from 'zod'
-import { json, jsonCodec, type StatefulEntityContext } from '../../../../src/index.js'
+import { json, jsonCodec, type StatefulEntityContext } from '../../../../src/node/index.js'
 import { app, type Handler, KINDS, type Options, type State, set } from './app.js'
 
 const FENCED = { code: 'ERR_SKEIN_FENCED' }

@@ -1,7 +1,7 @@
 /** The work per replicated save, as a count that does not depend on the machine. */
 import { promiseHooks } from 'node:v8'
 import { expect, onTestFinished, test } from 'vitest'
-import { dispatch, message, on } from '../../../../src/index.js'
+import { dispatch, message, on } from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 
 const add = message<void, number>('add')

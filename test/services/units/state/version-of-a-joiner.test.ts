@@ -1,7 +1,7 @@
 /** A unit waits for a member that has just joined, if no other member can load its states. */
 import { expect, test } from 'vitest'
-import type { Cluster, Sharded } from '../../../../src/index.js'
-import { diskOf } from '../../../../src/test-cluster/test-process.js'
+import type { Cluster, Sharded } from '../../../../src/node/index.js'
+import { diskOf } from '../../../../src/node/test-cluster/test-process.js'
 import { testCluster } from '../../../support/test-cluster.js'
 
 /** A canary of version 1 leaves as soon as a joiner is up. Returns where its shard started, and how soon. */

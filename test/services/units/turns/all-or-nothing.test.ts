@@ -1,6 +1,6 @@
 /** What a throw or a failed save leaves of a message. */
 import { describe, expect, it } from 'vitest'
-import { type Cluster, type ShardedOptions, text, type Unit } from '../../../../src/index.js'
+import { type Cluster, type ShardedOptions, text, type Unit } from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { app, KINDS, set } from '../state/app.js'
 

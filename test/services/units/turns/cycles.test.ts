@@ -1,6 +1,6 @@
 /** A request that would wait for its own chain of callers. */
 import { expect, it } from 'vitest'
-import { dispatch, message, on, type Unit, type UnitContext } from '../../../../src/index.js'
+import { dispatch, message, on, type Unit, type UnitContext } from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { app } from '../state/app.js'
 

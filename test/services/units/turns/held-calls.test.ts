@@ -1,7 +1,7 @@
 /** Nothing leaves a unit's handler through skein before its save. */
 import { describe, expect, it } from 'vitest'
-import { sendPacket } from '../../../../src/frameworks/packets.js'
-import { message } from '../../../../src/index.js'
+import { sendPacket } from '../../../../src/integrations/frameworks/packets.js'
+import { message } from '../../../../src/node/index.js'
 import { app, KINDS } from '../state/app.js'
 
 const note = message<string, void>('note')

@@ -1,5 +1,5 @@
 /** Crash and restart experiments: S0, S12 and S14 to S17. `accuracy/scenarios.ts` describes them. */
-import type { Random } from '../../../../time/random.js'
+import type { Random } from '../../../../base/time/random.js'
 import { type Experiment, runsOf } from '../experiment.js'
 import { ALL, type Testbed } from '../testbed.js'
 

@@ -1,5 +1,5 @@
 /** Packet loss experiments: S2, S3 and S9 to S11. `accuracy/scenarios.ts` describes them. */
-import type { Random } from '../../../../time/random.js'
+import type { Random } from '../../../../base/time/random.js'
 import { type Experiment, runsOf } from '../experiment.js'
 import { ALL, type Testbed } from '../testbed.js'
 

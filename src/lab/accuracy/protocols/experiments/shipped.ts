@@ -3,7 +3,7 @@
  * disturb the live nodes, and then one other node fails. All systems get the same disturbances and the same
  * failure.
  */
-import type { Random } from '../../../../time/random.js'
+import type { Random } from '../../../../base/time/random.js'
 import { SHIPPED, type ShippedCondition } from '../../scenarios.js'
 import type { Experiment } from '../experiment.js'
 import { ALL, type Testbed } from '../testbed.js'

@@ -1,5 +1,5 @@
 /** Pause and clock experiments: S5 to S8, S13 and S18. `accuracy/scenarios.ts` describes them. */
-import type { Random } from '../../../../time/random.js'
+import type { Random } from '../../../../base/time/random.js'
 import { type Experiment, runsOf } from '../experiment.js'
 import type { Testbed } from '../testbed.js'
 

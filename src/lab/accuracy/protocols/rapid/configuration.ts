@@ -4,7 +4,7 @@
  * The paper uses K rings. This model uses K pseudo-random offsets on one ring, which gives each member K
  * distinct observers and subjects even in a small cluster.
  */
-import { mix } from '../../../../core/model/hash.js'
+import { mix } from '../../../../base/hash.js'
 import { ringOf } from '../rings.js'
 
 /** K in the paper. */

@@ -7,8 +7,8 @@
  * As in memberlist, and unlike in the paper, a member can also refute being declared dead.
  */
 
-import { randomInteger } from '../../../../time/random.js'
-import type { Timer } from '../../../../time/virtual-clock.js'
+import { randomInteger } from '../../../../base/time/random.js'
+import type { Timer } from '../../../../base/time/virtual-clock.js'
 import type { Port, Process } from '../datagram-world.js'
 import { type SwimSettings, suspicionMs } from './settings.js'
 import { NO_UPDATES, type Status, type Update, UpdateQueue } from './update-queue.js'

@@ -1,5 +1,5 @@
 /** Presents the conclusion and the further answers. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import { prose } from '../../../report/page/prose.js'
 import { plainTable } from '../../../report/page/sortable-table.js'
 import type { Answer } from '../../conclusion/answer.js'

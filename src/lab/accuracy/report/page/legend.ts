@@ -1,6 +1,6 @@
 /** Draws the legend, whose buttons highlight detectors in all plots. */
 import * as Plot from '@observablehq/plot'
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import { classOf, styleOf } from './series.js'
 
 const SWATCH = { width: 36, height: 16 } as const

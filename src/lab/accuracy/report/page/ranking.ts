@@ -1,6 +1,6 @@
 /** Draws one dot plot per metric, with a row per scenario and a marker per detector. */
 import * as Plot from '@observablehq/plot'
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import { groupBy } from '../../summary/group.js'
 import { horizontalAxis, type LogAxis, logAxis } from './axes.js'
 import { classOf, styleOf } from './series.js'

@@ -1,5 +1,5 @@
 /** Builds the sortable, filterable table of all results. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'

@@ -1,5 +1,5 @@
 /** The entry point of the load report. Fills the sections of `body.html`. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import { type Drawing, show } from '../../../report/page/drawing.js'
 import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'

@@ -1,7 +1,7 @@
 /** Plots the cluster size over time, convergence, and the cost per node. */
 import * as Plot from '@observablehq/plot'
-import { element } from '../../../../page/element.js'
-import { timeText } from '../../../../page/format.js'
+import { element } from '../../../../operate/page/element.js'
+import { timeText } from '../../../../operate/page/format.js'
 import type { CostName } from '../../growth.js'
 import type { LoadResult } from '../../result.js'
 import { eventMarks } from './timeline.js'

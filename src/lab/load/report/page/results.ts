@@ -1,7 +1,7 @@
 /** Builds the tables of convergence times, costs and test setup. */
 
-import { element } from '../../../../page/element.js'
-import { countText, timeText } from '../../../../page/format.js'
+import { element } from '../../../../operate/page/element.js'
+import { countText, timeText } from '../../../../operate/page/format.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { HostFacts, LoadLine, LoadResult } from '../../result.js'
 import { dilationNote, factorsOf, hasVaried } from '../../verdicts/dilation.js'

@@ -1,5 +1,5 @@
 /** Builds the top of the report: the verdict, the summary cards and the limits. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import { prose } from '../../../report/page/prose.js'
 import type { Verdict } from '../../result.js'
 import { valueText } from '../../verdicts/format.js'

@@ -1,5 +1,5 @@
 /** Table helpers for the load report. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import { type Column, sortableTable } from '../../../report/page/sortable-table.js'
 import { wholeText } from '../../verdicts/format.js'
 

@@ -1,6 +1,6 @@
 /** Draws the timeline of a test, and marks its events in other plots. Rows are text, so they wrap. */
 import * as Plot from '@observablehq/plot'
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import { prose } from '../../../report/page/prose.js'
 import type { LoadResult } from '../../result.js'
 import { outcomeText, scenarioText } from '../../verdicts/format.js'

@@ -3,8 +3,8 @@
  * statistics.
  */
 import * as Plot from '@observablehq/plot'
-import { element } from '../../../../page/element.js'
-import { timeText } from '../../../../page/format.js'
+import { element } from '../../../../operate/page/element.js'
+import { timeText } from '../../../../operate/page/format.js'
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { CallFigures, Downed, LoadResult, UserFigures } from '../../result.js'
 import { countsText, impactText, namesText } from '../../verdicts/format.js'

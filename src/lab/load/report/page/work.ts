@@ -1,5 +1,5 @@
 /** Builds the tables of membership work per node. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../../operate/page/element.js'
 import type { Column } from '../../../report/page/sortable-table.js'
 import type { LiveWorkPerNode } from '../../../report/work-per-node.js'
 import { breakdownText, meanText } from '../../../report/work-text.js'

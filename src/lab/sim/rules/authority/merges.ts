@@ -2,7 +2,7 @@
  * Recognises the effects of a merge of two histories (A8 in docs/internals/rules.md), which G4 excepts.
  * `isolation.ts` uses it. Other rules check that the second history had a reason to start.
  */
-import type { Uid } from '../../../../core/model/address.js'
+import type { Uid } from '../../../../base/address.js'
 import { type AuthorityRecord, holdersOf } from '../../../../services/authority/protocol/record.js'
 import type { SimProcess } from '../../services/process.js'
 import type { SimProcesses } from '../../services/processes.js'

@@ -3,7 +3,7 @@
  * checks G2: once every seed has stored a record and no disk is lost, only an override
  * starts another. A history is one unbroken sequence of authority records. See docs/internals/rules.md.
  */
-import { type Address, sameAddress } from '../../../../core/model/address.js'
+import { type Address, sameAddress } from '../../../../base/address.js'
 import type { AuthorityRecord, Voter } from '../../../../services/authority/protocol/record.js'
 import type { SimProcess } from '../../services/process.js'
 import type { ServiceRule, SimProcesses } from '../../services/processes.js'

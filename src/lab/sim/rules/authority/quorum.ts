@@ -1,7 +1,7 @@
 /**
  * Quorums as docs/internals/rules.md defines them. Written apart from the production code, which it checks.
  */
-import { compareAddress, sameAddress } from '../../../../core/model/address.js'
+import { compareAddress, sameAddress } from '../../../../base/address.js'
 import type { AuthorityRecord, Voter } from '../../../../services/authority/protocol/record.js'
 import type { Plan } from '../../plan/plan.js'
 import { quorumOf, REFEREE } from '../partition-survivors.js'

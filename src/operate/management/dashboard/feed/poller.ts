@@ -3,7 +3,7 @@
  * The panels also use its HTTP helpers, `ask` and `post`.
  */
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
-import type { WhatIf } from '../../../../core/downing/decide-all.js'
+import type { WhatIf } from '../../../../membership/downing/decide-all.js'
 import type { PeerStatus } from '../../../../transport/transport.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { apiUrl } from './api-url.js'

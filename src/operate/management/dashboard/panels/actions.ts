@@ -1,7 +1,7 @@
 /** The leave and down actions. Each opens a confirmation dialog that asks for the management token. */
 import { nodeText } from '../../../../cluster/text/events.js'
-import type { Member } from '../../../../core/model/model.js'
-import { element } from '../../../../page/element.js'
+import type { Member } from '../../../../membership/model/model.js'
+import { element } from '../../../page/element.js'
 import { post } from '../feed/poller.js'
 
 interface Action {

@@ -1,6 +1,6 @@
 /** The Calls tab: this node's calls by message type, and the members that its routers avoid. */
 import type { AvoidedMember, CallReport } from '../../../../cluster/diagnostics/call-report.js'
-import { element } from '../../../../page/element.js'
+import { element } from '../../../page/element.js'
 import { ask } from '../feed/poller.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { type CallRate, callRates } from '../view/call-rates.js'

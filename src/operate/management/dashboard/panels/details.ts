@@ -1,9 +1,9 @@
 /** The details panel of the selected member. */
 import { durationText } from '../../../../cluster/text/duration.js'
-import { formatAddress, startOf, type Uid } from '../../../../core/model/address.js'
-import type { Member } from '../../../../core/model/model.js'
-import { element } from '../../../../page/element.js'
-import { digits } from '../../../../page/format.js'
+import { formatAddress, startOf, type Uid } from '../../../../base/address.js'
+import type { Member } from '../../../../membership/model/model.js'
+import { element } from '../../../page/element.js'
+import { digits } from '../../../page/format.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { memberText } from '../view/durations.js'
 import { ranksOf } from '../view/notes.js'

@@ -1,6 +1,6 @@
 /** The Downing tab: what the configured strategy and each alternative would decide, with the evidence. */
-import type { WhatIf } from '../../../../core/downing/decide-all.js'
-import { element } from '../../../../page/element.js'
+import type { WhatIf } from '../../../../membership/downing/decide-all.js'
+import { element } from '../../../page/element.js'
 import type { LastDecision } from '../view/cluster-view.js'
 import { downingText } from '../view/durations.js'
 import { names } from '../view/headline.js'

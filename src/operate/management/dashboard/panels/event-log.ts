@@ -1,6 +1,6 @@
 /** The Events tab: a filterable list, newest first, with the same text as the node's log. */
 
-import { element } from '../../../../page/element.js'
+import { element } from '../../../page/element.js'
 import type { FeedItem } from '../feed/event-feed.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { EventBuffer } from '../view/event-buffer.js'

@@ -1,7 +1,7 @@
 /** The ring's legend, with a count per state. A click selects the next member in that state. */
 
-import type { Member } from '../../../../core/model/model.js'
-import { element } from '../../../../page/element.js'
+import type { Member } from '../../../../membership/model/model.js'
+import { element } from '../../../page/element.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { REACHABILITY_HELP, STATUS_HELP } from '../ring/signs.js'
 import { type PageState, place, type Show } from './panel.js'

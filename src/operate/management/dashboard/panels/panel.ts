@@ -1,5 +1,5 @@
 /** The shared state and helpers of the dashboard's panels. */
-import type { WhatIf } from '../../../../core/downing/decide-all.js'
+import type { WhatIf } from '../../../../membership/downing/decide-all.js'
 import type { PeerStatus } from '../../../../transport/transport.js'
 import type { FeedState } from '../feed/event-feed.js'
 import type { Focus } from '../focus.js'

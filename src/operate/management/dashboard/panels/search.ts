@@ -1,7 +1,7 @@
 /** The member search. Enter cycles through the matches. */
-import { formatAddress } from '../../../../core/model/address.js'
-import type { Member } from '../../../../core/model/model.js'
-import { element } from '../../../../page/element.js'
+import { formatAddress } from '../../../../base/address.js'
+import type { Member } from '../../../../membership/model/model.js'
+import { element } from '../../../page/element.js'
 import { type PageState, place, type Show } from './panel.js'
 
 export function matches(member: Member, words: readonly string[]): boolean {

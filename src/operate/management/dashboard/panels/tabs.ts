@@ -1,5 +1,5 @@
 /** A tab control with pointer and arrow key navigation. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../page/element.js'
 
 export interface Tab {
   readonly name: string

@@ -1,7 +1,7 @@
 /** The page header: the serving node, the connection status and the headline. */
 import { durationText } from '../../../../cluster/text/duration.js'
 import { nodeText } from '../../../../cluster/text/events.js'
-import { element } from '../../../../page/element.js'
+import { element } from '../../../page/element.js'
 import { findings } from '../view/findings.js'
 import { type Headline, headline, plain, type Severity } from '../view/headline.js'
 import { type PageState, place, type Show, shownTime, showOnce } from './panel.js'

@@ -1,7 +1,7 @@
 /** The Units tab. It polls only while it is visible, because each query reaches many members. */
 import type { LockOwnership, Ownership, UnitOwnership } from '../../../../cluster/diagnostics/ownership.js'
 import { ownershipNotes, shardRanges, waitersText } from '../../../../cluster/text/ownership.js'
-import { element } from '../../../../page/element.js'
+import { element } from '../../../page/element.js'
 import { ask } from '../feed/poller.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { showOnce } from './panel.js'

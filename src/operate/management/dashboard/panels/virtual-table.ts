@@ -1,5 +1,5 @@
 /** A sortable table that renders only its visible rows. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../page/element.js'
 
 export interface TableColumn<T> {
   readonly heading: string

@@ -1,5 +1,5 @@
 /** Draws member labels: adjacent in a small cluster, otherwise in two columns with leader lines. */
-import type { Member } from '../../../../core/model/model.js'
+import type { Member } from '../../../../membership/model/model.js'
 import type { Focus } from '../focus.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { ClusterView } from '../view/cluster-view.js'

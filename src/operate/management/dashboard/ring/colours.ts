@@ -1,5 +1,5 @@
 /** Resolves the style sheet's colours for the canvas, which cannot use CSS variables. */
-import { element } from '../../../../page/element.js'
+import { element } from '../../../page/element.js'
 
 const NAMES = [
   'joining',

@@ -1,5 +1,5 @@
 /** Draws the monitoring relationships as lines across the ring. */
-import type { Uid } from '../../../../core/model/address.js'
+import type { Uid } from '../../../../base/address.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { ClusterView } from '../view/cluster-view.js'
 import type { ColourName } from './colours.js'

@@ -1,6 +1,6 @@
 /** Draws the ring's members. Reachable ones are cached in an offscreen canvas. */
-import type { Uid } from '../../../../core/model/address.js'
-import type { Member } from '../../../../core/model/model.js'
+import type { Uid } from '../../../../base/address.js'
+import type { Member } from '../../../../membership/model/model.js'
 import type { RingLayout } from './layout.js'
 import type { Sprites } from './sprites.js'
 

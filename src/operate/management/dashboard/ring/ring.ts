@@ -1,6 +1,6 @@
 /** The member ring: a canvas with pointer and keyboard navigation. */
-import type { Uid } from '../../../../core/model/address.js'
-import { element } from '../../../../page/element.js'
+import type { Uid } from '../../../../base/address.js'
+import { element } from '../../../page/element.js'
 import type { Focus } from '../focus.js'
 import type { ClusterView } from '../view/cluster-view.js'
 import { notesOf } from '../view/notes.js'

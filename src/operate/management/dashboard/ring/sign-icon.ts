@@ -1,5 +1,5 @@
 /** Renders a member's symbol as an inline SVG icon. */
-import type { Member } from '../../../../core/model/model.js'
+import type { Member } from '../../../../membership/model/model.js'
 import { RINGS, SHAPE_STROKE, SHAPES } from './signs.js'
 
 const SVG = 'http://www.w3.org/2000/svg'

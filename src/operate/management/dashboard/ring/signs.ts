@@ -2,7 +2,7 @@
  * Member symbols: a shape for the status, and a ring around it for reachability. Neither relies on colour.
  * They are SVG paths in units of the shape's radius, shared by the canvas, table and legend.
  */
-import type { MemberStatus, RowStatus } from '../../../../core/model/model.js'
+import type { MemberStatus, RowStatus } from '../../../../membership/model/model.js'
 
 export interface Shape {
   readonly fill?: string

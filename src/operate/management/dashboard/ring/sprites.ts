@@ -1,5 +1,5 @@
 /** Caches a sprite per status and reachability, because drawing a thousand paths per frame is slow. */
-import type { Member, MemberStatus, RowStatus } from '../../../../core/model/model.js'
+import type { Member, MemberStatus, RowStatus } from '../../../../membership/model/model.js'
 import type { Colours } from './colours.js'
 import { RING_RADIUS, RINGS, SHAPE_STROKE, SHAPES } from './signs.js'
 

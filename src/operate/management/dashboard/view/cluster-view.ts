@@ -3,9 +3,9 @@
 import type { ClusterExplanation, Explained } from '../../../../cluster/diagnostics/explanation.js'
 import type { Closed, EventOf, StreamItem } from '../../../../cluster/events/events.js'
 import { eventText } from '../../../../cluster/text/events.js'
-import { compareAddress, type Uid, type UniqueAddress } from '../../../../core/model/address.js'
-import type { Blocker, ClusterState, Member, OtherCluster } from '../../../../core/model/model.js'
-import type { MemberFacts } from '../../../../core/view/explain.js'
+import { compareAddress, type Uid, type UniqueAddress } from '../../../../base/address.js'
+import type { Blocker, ClusterState, Member, OtherCluster } from '../../../../membership/model/model.js'
+import type { MemberFacts } from '../../../../membership/view/explain.js'
 
 interface Lists {
   readonly members: readonly Member[]

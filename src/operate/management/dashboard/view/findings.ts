@@ -4,7 +4,7 @@ import type { ClusterExplanation } from '../../../../cluster/diagnostics/explana
 import { nodeText } from '../../../../cluster/text/events.js'
 import { faultLines } from '../../../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../../../cluster/text/waits.js'
-import type { Uid } from '../../../../core/model/address.js'
+import type { Uid } from '../../../../base/address.js'
 import type { ClusterView } from './cluster-view.js'
 import { convergenceText, downingText, memberText } from './durations.js'
 import { type Finding, hasFailed, LISTED_MAX, memberFindings, separateFailures } from './failures.js'

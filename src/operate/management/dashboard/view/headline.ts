@@ -2,8 +2,8 @@
 
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { zonesText } from '../../../../cluster/text/zones.js'
-import type { Member } from '../../../../core/model/model.js'
-import { zonesOf } from '../../../../core/model/zones.js'
+import type { Member } from '../../../../membership/model/model.js'
+import { zonesOf } from '../../../../membership/model/zones.js'
 import type { ClusterView } from './cluster-view.js'
 import { seconds } from './durations.js'
 

@@ -2,7 +2,7 @@
 import type { ShellEvent } from '../../../../cluster/events/events.js'
 import { RepeatSummary } from '../../../../cluster/events/repeats.js'
 import { type EventText, eventText } from '../../../../cluster/text/events.js'
-import type { Uid } from '../../../../core/model/address.js'
+import type { Uid } from '../../../../base/address.js'
 import { nodesOf } from './cluster-view.js'
 
 export interface Entry extends EventText {

@@ -1,5 +1,5 @@
 /** The annotations shown next to a member's name. */
-import type { Member } from '../../../../core/model/model.js'
+import type { Member } from '../../../../membership/model/model.js'
 import type { ClusterView } from './cluster-view.js'
 
 export function ranksOf(view: ClusterView, { uid }: Member): string[] {

@@ -1,9 +1,0 @@
-/**
- * A transporter and discoverer for moleculer. Brokers communicate directly, and cluster membership replaces
- * their heartbeats. Requires the package `moleculer`.
- * @module skein/moleculer
- */
-import '../../platform/node-version.js'
-
-export { SkeinDiscoverer } from './discoverer.js'
-export { SkeinTransporter } from './transporter.js'

@@ -1,7 +1,0 @@
-/**
- * A Socket.IO adapter that connects servers through the cluster. Requires the package `socket.io-adapter`.
- * @module skein/socket.io
- */
-import '../../platform/node-version.js'
-
-export { createAdapter, type SocketIoAdapterOptions } from './create-adapter.js'

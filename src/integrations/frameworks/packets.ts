@@ -1,0 +1,40 @@
+/** Sends and receives the one-way packets of an adapter. */
+import type { Uid } from '../../base/address.js'
+import type { Sender } from '../../messaging/messaging.js'
+import type { Cluster } from '../../node/skein-node.js'
+import { bindContext } from '../../base/platform/async-context.js'
+import { handleAdapterTopic } from '../../wire/previous-release.js'
+import { pacedSend } from './paced-send.js'
+
+export interface Receiver {
+  /** Receives a packet as borrowed bytes. */
+  deliver(bytes: Uint8Array, from: Sender): void
+  /** Receives the errors that `deliver` throws. */
+  onError(error: unknown): void
+}
+
+/** Returns and throws like `pacedSend`. `bytes` must not be modified afterwards. */
+export function sendPacket(
+  cluster: Cluster,
+  to: Uid,
+  topic: string,
+  bytes: Uint8Array,
+): Promise<void> | undefined {
+  return pacedSend(cluster, to, bytes.length, () => cluster.send(to, topic, bytes))
+}
+
+/** Registers the handler of a topic and returns a function that removes it. Throws like `cluster.handle`. */
+export function receivePackets(cluster: Cluster, topic: string, receiver: Receiver): () => void {
+  return handleAdapterTopic<Sender>(topic, {
+    handle: (name, handler) => cluster.handle(name, handler),
+    deliver(bytes, from) {
+      try {
+        receiver.deliver(bytes, from)
+      } catch (error) {
+        receiver.onError(error)
+      }
+    },
+    bind: bindContext,
+    startTimer: (task, delayMs) => setTimeout(task, delayMs).unref(),
+  })
+}

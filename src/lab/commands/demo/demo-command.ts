@@ -1,0 +1,151 @@
+/** `skein demo`: real agents on loopback, driven through a script of faults. */
+import { randomBytes } from 'node:crypto'
+import { Command, InvalidArgumentError, Option } from 'commander'
+import { errorText } from '../../../base/errors.js'
+import { freePorts } from '../../live/free-ports.js'
+import { type EndingSignal, EXIT, exitHelp } from '../../../cli/exit.js'
+import { stdoutSink } from '../../../cli/stdout.js'
+import { isLive, wantsColours } from '../../../cli/style.js'
+import { whole } from '../../../cli/whole.js'
+import { Board } from './board.js'
+import type { DemoContext } from './context.js'
+import { DemoFleet } from './fleet.js'
+import { jsonReporter, type Reporter, type Summary } from './report.js'
+import { runScript } from './script.js'
+import { Timeline } from './timeline.js'
+
+interface DemoFlags {
+  readonly nodes: number
+  readonly quietMs: number
+  readonly transport: 'auto' | 'native' | 'net'
+  readonly json: boolean
+}
+
+/** Much lower than the default, to keep the demo short. */
+const STABLE_AFTER_MS = 2000
+
+/** Three is the smallest cluster that survives a failure. More than twenty overload one machine. */
+const NODES = { min: 3, max: 20 } as const
+
+export function demoCommand(): Command {
+  return new Command('demo')
+    .description('start a local cluster, inject faults, and show how it reacts')
+    .option('--nodes <n>', `number of agents, ${NODES.min} to ${NODES.max}`, nodeCount, 5)
+    .option('--quiet-ms <ms>', 'length of the fault-free period that checks for false positives', whole, 3000)
+    .addOption(
+      new Option('--transport <kind>', 'transport of the agents')
+        .choices(['auto', 'native', 'net'])
+        .default('auto'),
+    )
+    .option('--json', 'print one JSON object per line', false)
+    .addHelpText('after', exitHelp({ done: 'all steps passed', failed: 'a step failed' }))
+    .action(async (flags: DemoFlags) => {
+      process.exitCode = await runDemo(flags)
+    })
+}
+
+function nodeCount(value: string): number {
+  const nodes = whole(value)
+  if (nodes < NODES.min || nodes > NODES.max) {
+    throw new InvalidArgumentError(
+      `expected ${NODES.min} to ${NODES.max}: a majority must survive the loss of one`,
+    )
+  }
+  return nodes
+}
+
+/** Stops the agents before exiting on a signal. */
+function endOnSignal(fleet: DemoFleet, summary: Summary): () => void {
+  const onSignal = (signal: NodeJS.Signals) => {
+    summary.error = `interrupted by ${signal}`
+    void fleet.stop().finally(() => process.exit(EXIT[signal as EndingSignal]))
+  }
+  process.once('SIGINT', onSignal)
+  process.once('SIGTERM', onSignal)
+  return () => {
+    process.off('SIGINT', onSignal)
+    process.off('SIGTERM', onSignal)
+  }
+}
+
+/** Returns a writer that stops the agents and exits if the output fails. */
+function demoOutput(fleet: DemoFleet, summary: Summary): (text: string) => void {
+  const end = (error: Error) => {
+    if (summary.error !== undefined) return
+    summary.error = `output failed: ${error.message}`
+    void fleet.stop().finally(() => process.exit(EXIT.failed))
+  }
+  const sink = stdoutSink(end)
+  return (text) => {
+    try {
+      sink(text)
+    } catch (error) {
+      end(error as Error)
+    }
+  }
+}
+
+/** Resolves with the exit code, after every agent has ended. */
+async function runDemo(flags: DemoFlags): Promise<number> {
+  const startedMs = performance.now()
+  const sinceStartMs = () => Math.round(performance.now() - startedMs)
+  const clusterName = `demo-${randomBytes(3).toString('hex')}`
+  const fleet = new DemoFleet({ clusterName, stableAfterMs: STABLE_AFTER_MS, transport: flags.transport })
+  const summary: Summary = { ok: false, nodes: flags.nodes }
+  const report = reporter(flags, fleet, demoOutput(fleet, summary), sinceStartMs)
+  fleet.onLine((agent, line) => report.event(agent, line))
+  const board = new Board(fleet, report)
+  const unhook = endOnSignal(fleet, summary)
+  try {
+    // One port per node, plus one each for the restarted node and the duplicate.
+    const ports = await freePorts(flags.nodes + 2)
+    const takePort = () => {
+      const port = ports.shift()
+      if (port === undefined) throw new Error('the demo has used up its ports')
+      return port
+    }
+    const { nodes, quietMs } = flags
+    const ctx: DemoContext = {
+      fleet,
+      report,
+      summary,
+      nodes,
+      clusterName,
+      stableAfterMs: STABLE_AFTER_MS,
+      quietMs,
+      takePort,
+      showTable: () => board.show(),
+    }
+    const intro = `${nodes} agents of cluster ${clusterName} on 127.0.0.1; keepMajority waits for ${STABLE_AFTER_MS} ms of stability`
+    report.intro(intro, { nodes, cluster: clusterName, stableAfterMs: STABLE_AFTER_MS, quietMs })
+    await runScript(ctx)
+  } catch (error) {
+    summary.failedStep ??= 'setup'
+    summary.error ??= errorText(error)
+    report.failed(summary.error)
+  } finally {
+    board.stop()
+    await fleet.stop()
+    unhook()
+  }
+  report.summary(summary)
+  return summary.ok ? EXIT.done : EXIT.failed
+}
+
+/** A terminal gets a table that is redrawn; a pipe, a file or a dumb terminal gets lines. */
+function reporter(
+  flags: DemoFlags,
+  fleet: DemoFleet,
+  write: (text: string) => void,
+  sinceStartMs: () => number,
+): Reporter {
+  if (flags.json) return jsonReporter(write, sinceStartMs)
+  const { stdout } = process
+  const screen = {
+    write,
+    live: isLive(stdout),
+    coloured: wantsColours(stdout),
+    columns: () => stdout.columns ?? 80,
+  }
+  return new Timeline(screen, sinceStartMs, () => fleet.responsive[0])
+}

@@ -1,0 +1,81 @@
+/** `skein simulate --scenario scale`: runs one very large cluster in a worker with a heap sized for it. */
+
+import { Worker } from 'node:worker_threads'
+import { durationText } from '../../../../cluster/text/duration.js'
+import { isSkeinError } from '../../../../base/errors.js'
+import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../../cli/exit.js'
+import { printCodedFailure, printFailure } from '../../../../cli/failure.js'
+import { linePrinter } from '../../../../cli/line-printer.js'
+import { StatusLine } from '../../status-line.js'
+import { type Paint, painter, wantsColours } from '../../../../cli/style.js'
+import { workLines } from '../../work-lines.js'
+import { checkMemory, memoryMiBFor } from './memory.js'
+import type { ScaleMessage, ScalePlan, ScaleProgress, ScaleResult } from './worker.js'
+
+/** Resolves with the exit code. A signal stops the run. */
+export async function simulateScale(plan: ScalePlan, { json }: { readonly json: boolean }): Promise<number> {
+  try {
+    checkMemory(plan.nodes)
+  } catch (error) {
+    if (!isSkeinError(error)) throw error
+    printCodedFailure(error)
+    return EXIT.notBegun
+  }
+  const memoryMiB = memoryMiBFor(plan.nodes)
+  if (!json) console.error(`${plan.nodes} nodes need about ${memoryMiB} MiB`)
+  const printLine = linePrinter()
+  const paint = painter(wantsColours(process.stdout))
+  const startedMs = performance.now()
+  let progress: ScaleProgress | undefined
+  const status = new StatusLine(() => progressText(plan, progress, performance.now() - startedMs))
+  let exit: number = EXIT.done
+  const worker = new Worker(new URL('./worker.js', import.meta.url), {
+    workerData: plan,
+    resourceLimits: { maxOldGenerationSizeMb: memoryMiB, maxYoungGenerationSizeMb: YOUNG_MIB },
+  })
+  const onSignal = (signal: NodeJS.Signals): void => {
+    exit = EXIT[signal as EndingSignal]
+    void worker.terminate()
+  }
+  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
+  await new Promise<void>((resolve) => {
+    worker.on('message', (message: ScaleMessage) => {
+      if ('progress' in message) {
+        progress = message.progress
+        return
+      }
+      const { result } = message
+      if (!result.ok) exit = EXIT.failed
+      status.clear()
+      for (const line of json ? [JSON.stringify(result)] : resultLines(result, paint)) printLine(line)
+    })
+    worker.on('error', (error) => {
+      exit = EXIT.failed
+      status.clear()
+      printFailure({ code: 'ERR_UNKNOWN', message: `the simulation crashed: ${error.message}` })
+    })
+    worker.on('exit', () => resolve())
+  })
+  for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+  status.close()
+  return exit
+}
+
+/** Gossip creates large, short-lived objects. A smaller young generation would promote them. */
+const YOUNG_MIB = 192
+
+function progressText({ nodes }: ScalePlan, progress: ScaleProgress | undefined, tookMs: number): string {
+  if (progress === undefined) return `${durationText(tookMs)}: ${nodes} nodes start`
+  const { scenario, passedMs, agreeing, rssMiB } = progress
+  return `${durationText(tookMs)} ${scenario}: ${durationText(passedMs)} of virtual time, ${agreeing} of ${nodes} agree, ${rssMiB} MiB`
+}
+
+function resultLines(result: ScaleResult, paint: Paint): string[] {
+  const { scenario, nodes, ok, lastMs, falseUnreachable, cpuSeconds, rssMiB } = result
+  const verdict = ok ? paint('green', 'one view') : paint('red', 'no common view')
+  return [
+    `${paint('bold', scenario)}: ${verdict} of ${nodes} nodes after ${durationText(lastMs)} of virtual time; ${falseUnreachable} false unreachables`,
+    ...workLines(result.perNode, '  '),
+    `  simulator: ${cpuSeconds} s CPU, ${rssMiB} MiB`,
+  ]
+}

@@ -1,0 +1,110 @@
+/**
+ * Runs the plans of `skein simulate` on worker threads, and prints each violation and a summary. A plan
+ * describes one run: its seed, nodes, settings and faults. Shrinking searches for a smaller plan that breaks
+ * the same rule.
+ */
+
+import { writeFileSync } from 'node:fs'
+import type { Plan } from '../../sim/plan/plan.js'
+import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
+import { linePrinter } from '../../../cli/line-printer.js'
+import { painter, wantsColours } from '../../../cli/style.js'
+import { workLines } from '../work-lines.js'
+import { SimulationProgress } from './progress.js'
+import { counted, type SeedReport, seedJson, seedLines, summaryLine } from './report.js'
+import { Totals } from './totals.js'
+import { twoOwnersLines } from './two-owners.js'
+import { PlanWorkerPool } from './worker-pool.js'
+
+export interface Plans {
+  readonly count: number
+  /** The user wrote the plan, so a fault without effect deserves a warning. Random plans have many. */
+  readonly isGiven?: boolean
+  /** Generates plans lazily, so that memory does not grow with their number. */
+  all(): Iterator<Plan>
+  /** The command that runs this plan again. */
+  replay(plan: Plan): string
+}
+
+export interface SimulateOptions {
+  readonly json: boolean
+  readonly verbose: boolean
+  readonly workers: number
+  readonly shrink: boolean
+  /** The path of the SVG diagram to write. */
+  readonly diagram?: string
+}
+
+/** Resolves with the exit code. A signal stops the search and prints partial results. */
+export async function simulate(plans: Plans, options: SimulateOptions): Promise<number> {
+  const { json, verbose, workers, diagram } = options
+  const startedMs = performance.now()
+  const totals = new Totals((plan) => plans.replay(plan))
+  const progress = new SimulationProgress(totals, plans.count)
+  const printLine = linePrinter()
+  const paint = painter(wantsColours(process.stdout))
+  const print = (lines: readonly string[]): void => {
+    progress.clear()
+    for (const line of lines) printLine(line)
+  }
+  const report = (seed: SeedReport): void => print(json ? [seedJson(seed)] : seedLines(seed, paint))
+  // The first plan whose violation is reported, shrunk if possible. A single run is drawn even if it passes.
+  let diagramPlan: Plan | undefined
+  const pool = new PlanWorkerPool(
+    {
+      answered: (plan, answer, isShrinking) => {
+        totals.add(plan, answer)
+        for (const skipped of plans.isGiven === true ? answer.skippedFaults : []) {
+          progress.clear()
+          console.error(`warning: ${skipped}`)
+        }
+        if (plans.count === 1 && answer.finding === undefined) diagramPlan = plan
+        if (isShrinking) progress.shrinking.add(plan)
+        if (verbose && answer.finding === undefined)
+          report({ plan, answer, smaller: undefined, replay: plans.replay(plan) })
+      },
+      found: (plan, answer, smaller) => {
+        progress.shrinking.delete(plan)
+        diagramPlan ??= smaller?.plan ?? plan
+        report({ plan, answer, smaller, replay: plans.replay(plan) })
+      },
+    },
+    options.shrink,
+  )
+  let interrupted: EndingSignal | undefined
+  const onSignal = (signal: NodeJS.Signals): void => {
+    interrupted = signal as EndingSignal
+    pool.stop()
+  }
+  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
+  await pool.run(plans.all(), workers)
+  for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+  progress.close()
+  if (interrupted !== undefined)
+    console.error(`interrupted: ${totals.seeds} of ${counted(plans.count)} completed`)
+  const summary = totals.summary(performance.now() - startedMs)
+  print(
+    json
+      ? [JSON.stringify(summary)]
+      : [
+          ...workLines(summary.perNode),
+          ...twoOwnersLines(summary.twoOwners, paint),
+          summaryLine(summary, paint),
+        ],
+  )
+  if (interrupted !== undefined) return EXIT[interrupted]
+  if (diagram !== undefined) await writeDiagram(diagram, diagramPlan)
+  return totals.violated > 0 ? EXIT.failed : EXIT.done
+}
+
+/** Reruns the plan to draw it. Reports on stderr, so that the summary stays the last line of stdout. */
+async function writeDiagram(file: string, plan: Plan | undefined): Promise<void> {
+  if (plan === undefined) {
+    console.error(`no diagram: no rule was broken`)
+    return
+  }
+  // Loaded lazily: otherwise only the workers need the simulator.
+  const { diagramOf } = await import('../../sim/diagram/diagram.js')
+  writeFileSync(file, await diagramOf(plan))
+  console.error(`the diagram of seed ${plan.seed} is in ${file}`)
+}

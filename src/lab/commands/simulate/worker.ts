@@ -1,0 +1,109 @@
+/** A worker thread of `skein simulate`: runs a plan, posts the result, and shrinks the plan if it failed. */
+import { parentPort } from 'node:worker_threads'
+import type { WorkCounters } from '../../../membership/work-counts.js'
+import type { Plan } from '../../sim/plan/plan.js'
+import { type RunResult, runPlan } from '../../sim/run-plan.js'
+import { type RunOutcome, shrink } from '../../sim/shrink.js'
+
+export interface Job {
+  readonly plan: Plan
+  /** Rules that have an example already: their violations are not shrunk. */
+  readonly known: readonly string[]
+  readonly mayShrink: boolean
+}
+
+/** A violation as plain data, which can be posted between threads. */
+export interface Finding {
+  readonly rule: string
+  readonly kind: 'safety' | 'liveness'
+  readonly atMs: number
+  readonly detail: string
+}
+
+export interface Answer {
+  readonly steps: number
+  readonly virtualMs: number
+  readonly survivors: number
+  readonly clusters: number
+  readonly twoClustersMs: number
+  readonly work: WorkCounters
+  readonly nodesStarted: number
+  readonly skippedFaults: readonly string[]
+  /** Time during which a rule relied on an exemption. `excuses` breaks it down by reason. */
+  readonly excusedMs: number
+  readonly excuses?: Readonly<Record<string, number>>
+  /** Time during which a unit or lock had two owners. `twoOwners` breaks it down by exemption. */
+  readonly twoOwnersMs: number
+  readonly twoOwners?: Readonly<Record<string, number>>
+  readonly finding?: Finding
+}
+
+/** A shrunk plan. Only violations of rules that are not in `Job.known` are shrunk. */
+export interface Smaller {
+  readonly plan: Plan
+  readonly finding: Finding
+  readonly runs: number
+}
+
+export type WorkerMessage =
+  | { readonly type: 'answer'; readonly answer: Answer }
+  | { readonly type: 'smaller'; readonly smaller: Smaller | undefined }
+
+/** Details list each node's view, which grows with the square of the cluster size. */
+const DETAIL_CHARACTERS_MAX = 4000
+
+const port = parentPort
+if (port === null) throw new Error('this module runs in a worker thread of `skein simulate`')
+const post = (message: WorkerMessage): void => port.postMessage(message)
+
+port.on('message', async ({ plan, known, mayShrink }: Job) => {
+  const result = await runPlan(plan)
+  const finding = findingOf(result)
+  post({ type: 'answer', answer: answerOf(result, finding) })
+  if (finding === undefined || !mayShrink || known.includes(finding.rule)) return
+  const { plan: smaller, outcome, runs } = await shrink(plan, result)
+  const shrunk = { plan: smaller, finding: findingOf(outcome) ?? finding, runs }
+  post({ type: 'smaller', smaller: smaller === plan ? undefined : shrunk })
+})
+
+function answerOf(
+  {
+    steps,
+    virtualMs,
+    survivors,
+    clusters,
+    excusedMs,
+    excuses,
+    twoOwnersMs,
+    twoOwners,
+    twoClustersMs,
+    work,
+    nodesStarted,
+    skippedFaults,
+  }: RunResult,
+  finding: Finding | undefined,
+): Answer {
+  return {
+    steps,
+    virtualMs: Math.round(virtualMs),
+    survivors,
+    clusters,
+    twoClustersMs,
+    work,
+    nodesStarted,
+    skippedFaults,
+    excusedMs,
+    ...(excuses.size === 0 ? {} : { excuses: Object.fromEntries(excuses) }),
+    twoOwnersMs,
+    ...(twoOwners.size === 0 ? {} : { twoOwners: Object.fromEntries(twoOwners) }),
+    ...(finding === undefined ? {} : { finding }),
+  }
+}
+
+function findingOf({ violation, virtualMs }: RunOutcome): Finding | undefined {
+  if (violation === undefined) return undefined
+  const { rule, kind, detail } = violation
+  const truncated =
+    detail.length > DETAIL_CHARACTERS_MAX ? `${detail.slice(0, DETAIL_CHARACTERS_MAX)}…` : detail
+  return { rule, kind, atMs: Math.round(virtualMs), detail: truncated }
+}

@@ -1,0 +1,73 @@
+/** Executes the commands of this node's application or operator, by passing each to its component. */
+
+import type { Context } from './context/context.js'
+import { prepareShutdown } from './convergence/cluster-shutdown.js'
+import type { Broadcasts } from './gossip/broadcasts.js'
+import type { Command } from './input-kinds.js'
+import type { Joining } from './join/joining.js'
+import type { DeathWatch } from './leave/death-watch.js'
+import type { Leaving } from './leave/leaving.js'
+import type { SystemMessages } from './leave/system-messages.js'
+import { goOnWithout, missingQuorumWarning } from './merge/force-new-cluster.js'
+import type { Uid } from '../base/address.js'
+import type { Quarantine } from './reachability/quarantine.js'
+
+export class Commands {
+  constructor(
+    private readonly context: Context,
+    private readonly broadcasts: Broadcasts,
+    private readonly deathWatch: DeathWatch,
+    private readonly quarantine: Quarantine,
+    private readonly joining: Joining,
+    private readonly leaving: Leaving,
+    private readonly system: SystemMessages,
+  ) {}
+
+  execute(input: Command): void {
+    switch (input.type) {
+      case 'down':
+        return this.downOrLeave(input.uid, 'down')
+      case 'leave':
+        return this.downOrLeave(input.uid, 'leave')
+      case 'setMetadata':
+        if (this.context.isMember) this.context.state.putMetadata(input.metadata)
+        return
+      case 'broadcast':
+        return this.broadcasts.send(input.name, input.bytes)
+      case 'watchDeath':
+        return this.deathWatch.watch(input.uid, input.failAfterMs)
+      case 'unwatchDeath':
+        return this.deathWatch.unwatch(input.uid)
+      case 'quarantine': {
+        const entry = this.context.state.currentMember(input.uid)
+        if (entry !== undefined) this.quarantine.add(entry, 'operator')
+        return
+      }
+      case 'prepareShutdown':
+        return prepareShutdown(this.context)
+      case 'found':
+        return this.joining.order()
+      case 'goOnWithout':
+        return goOnWithout(this.context)
+      case 'voting':
+        this.leaving.isVoting = input.isVoting
+        return
+      case 'exitReady':
+        return this.leaving.finish()
+    }
+  }
+
+  /** Changes the member's status. The change spreads by gossip, and the member is also notified directly. */
+  private downOrLeave(uid: Uid, downOrLeave: 'down' | 'leave'): void {
+    const entry = this.context.state.currentMember(uid)
+    if (entry === undefined) return
+    this.context.state.changeMember(
+      uid,
+      downOrLeave === 'down' ? { status: 'down', downReason: 'operator' } : { status: 'leaving' },
+    )
+    if (uid !== this.context.self) this.system.send(entry, downOrLeave)
+    const warning = downOrLeave === 'down' ? missingQuorumWarning(this.context, entry.nodeId) : undefined
+    const strategy = this.context.settings.downing.name
+    if (warning !== undefined) this.context.publish({ type: 'downingWarning', strategy, warning })
+  }
+}

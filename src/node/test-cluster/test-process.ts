@@ -1,0 +1,191 @@
+/**
+ * One simulated process of a test cluster. A restart creates a new process on the same machine.
+ * `VirtualCluster` starts it. It runs a real node, with a pausable clock and an in-memory network and disk.
+ */
+
+import type { NodeSources } from '../../cluster/lifecycle/sources.js'
+import { type Address, sameAddress } from '../../base/address.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
+import { type JoinOptions, joinWithDependencies } from '../join-cluster.js'
+import type { Cluster, SkeinNode } from '../skein-node.js'
+import { addressList, callable, text } from '../../base/options/checks.js'
+import type { Logger } from '../../base/options/types.js'
+import type { AtExit, ExitSteps } from '../../base/platform/process-exit.js'
+import { FaultFeed } from '../../services/storage/faults.js'
+import { STORAGE_LIMITS } from '../../services/storage/limits.js'
+import { Deferred } from '../../base/time/deferred.js'
+import type { DiskInMemory } from './memory-storage.js'
+import { ProcessClock } from './process-clock.js'
+import type { TestCluster, TestNodeOptions } from './test-cluster.js'
+import type { TestNetwork } from './test-network.js'
+import { disposedError, type TestTime } from './test-time.js'
+
+/** The addresses through which a new process finds the running ones. */
+type Contacts = Pick<JoinOptions, 'seeds' | 'dataCenterContacts'>
+
+export interface TestWorld {
+  readonly test: TestCluster
+  readonly time: TestTime
+  readonly network: TestNetwork
+  readonly sources: NodeSources
+  /** For the nodes that are given none. */
+  readonly logger: Logger
+}
+
+/** The state that survives a restart. */
+export interface TestMachine {
+  readonly index: number
+  readonly address: Address
+  readonly disk: DiskInMemory
+}
+
+const disks = new WeakMap<Cluster, DiskInMemory>()
+
+/** The disk of a test node's machine, from its `setup` on. Only skein's own tests use it. */
+export function diskOf(node: Cluster): DiskInMemory | undefined {
+  return disks.get(node)
+}
+
+const exits = new WeakMap<Cluster, () => void>()
+
+/** Like `crash`, but the process runs its `exit` event first. Only skein's own tests use it. */
+export function exitProcess(node: Cluster): void {
+  exits.get(node)?.()
+}
+
+export class TestProcess {
+  readonly machine: TestMachine
+  readonly options: TestNodeOptions
+  /** It is among its own seeds. */
+  readonly isSeed: boolean
+  readonly joined: Promise<Cluster>
+  /** Resolves when the user's `setup`, which may do real I/O, has finished, or when the join has failed. */
+  readonly setUpEnded: Promise<unknown>
+  /** Set before the join starts. */
+  node: Cluster | undefined
+  hasJoined = false
+  hasEnded = false
+  isCrashed = false
+  readonly #network: TestNetwork
+  readonly #clock: ProcessClock
+  readonly #setUp = new Deferred<void>()
+  #exitSteps: ExitSteps | undefined
+
+  constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, contacts: Contacts) {
+    this.machine = machine
+    this.options = options
+    const { seeds } = { ...contacts, ...options }
+    const isOwn = (seed: Address) => sameAddress(seed, machine.address)
+    this.isSeed = seeds === undefined || addressList(1, CORE_LIMITS.seedsMax)(seeds, 'seeds').some(isOwn)
+    this.#network = world.network
+    this.#clock = new ProcessClock(world.time)
+    this.joined = this.#join(world, contacts)
+    this.setUpEnded = Promise.race([this.#setUp.promise, this.joined.catch(() => {})])
+  }
+
+  pause(): void {
+    if (this.hasEnded) return
+    this.#clock.pause()
+    this.#network.pause(this.machine.address)
+  }
+
+  resume(): void {
+    if (this.hasEnded) return
+    this.#clock.resume()
+    this.#network.resume(this.machine.address)
+  }
+
+  /** A blocked event loop runs no timers. */
+  setLoopBlocked(isBlocked: boolean): void {
+    if (this.hasEnded) return
+    if (isBlocked) this.#clock.pause()
+    else if (!this.#network.isPaused(this.machine.address)) this.#clock.resume()
+  }
+
+  dateAdvanced(): void {
+    this.#clock.dateAdvanced()
+  }
+
+  /** Disconnects the node, then closes it, because its user code would otherwise keep running in the test. */
+  crash(): void {
+    // A node that has closed can still have writes waiting for a hung disk.
+    this.isCrashed = true
+    // A restarted process may already use the address.
+    if (this.hasEnded) return
+    this.#network.crash(this.machine.address)
+    void this.close()
+  }
+
+  async close(): Promise<void> {
+    this.resume()
+    this.hasEnded = true
+    await this.node?.close()
+  }
+
+  async #join(world: TestWorld, contacts: Contacts): Promise<Cluster> {
+    const { disk } = this.machine
+    const dataDir = this.options.dataDir === false ? undefined : this.options.dataDir
+    try {
+      if (dataDir !== undefined) text(STORAGE_LIMITS.pathBytesMax)(dataDir, 'dataDir')
+      const membersStore = dataDir === undefined ? undefined : disk.membersStoreOf(this)
+      const faults = new FaultFeed()
+      const serviceDisk = dataDir === undefined ? undefined : disk.open(this, dataDir, faults.note)
+      const onCreated = (node: SkeinNode): void => {
+        this.#onNodeCreated(node)
+        faults.listen((fault) => node.reportStorageFault(fault))
+      }
+      const node = await joinWithDependencies(
+        this.#joinOptions(world, contacts),
+        membersStore,
+        onCreated,
+        { clock: this.#clock, sources: world.sources, atExit: this.#atExit },
+        serviceDisk,
+      )
+      this.hasJoined = true
+      return node
+    } catch (error) {
+      this.hasEnded = true
+      throw error
+    }
+  }
+
+  #joinOptions({ test, network, logger }: TestWorld, contacts: Contacts): JoinOptions {
+    const { name = 'test', setup = () => {}, dataDir: _, snapshots, ...given } = this.options
+    callable()(setup, 'setup')
+    return {
+      name,
+      nodeId: `node-${this.machine.index}`,
+      ...contacts,
+      logger,
+      snapshots: snapshots === 'replicated' ? undefined : snapshots,
+      ...given,
+      listen: this.machine.address,
+      transport: network.transport,
+      setup: async (node) => {
+        await setup(node, test)
+        this.#setUp.resolve()
+      },
+    }
+  }
+
+  readonly #atExit: AtExit = (steps) => {
+    this.#exitSteps = steps
+    return () => {
+      this.#exitSteps = undefined
+    }
+  }
+
+  #onNodeCreated(node: Cluster): void {
+    if (this.hasEnded) throw disposedError()
+    this.node = node
+    disks.set(node, this.machine.disk)
+    exits.set(node, () => {
+      this.#exitSteps?.stop()
+      this.#exitSteps?.announce()
+      this.crash()
+    })
+    node.once('closed', () => {
+      this.hasEnded = true
+    })
+  }
+}
