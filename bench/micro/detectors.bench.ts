@@ -1,7 +1,7 @@
 /** Measures each failure detector's cost of recording a heartbeat and computing the next deadline. */
 import { bench, describe } from 'vitest'
-import { DETECTORS } from '../../src/lab/detectors/catalogue.js'
 import { createRandom } from '../../src/base/time/random.js'
+import { DETECTORS } from '../../src/lab/detectors/catalogue.js'
 
 const BEATS = 1000
 const INTERVAL_MS = 100

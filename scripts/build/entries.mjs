@@ -136,8 +136,7 @@ function relocateUrls(src) {
     const ownUrl = `new URL('../${moduleOf(id)}.js', import.meta.url).href`
     return code.replace(/(?:'(\.[^']*)\.js',\s*)?import\.meta\.url/g, (match, path) => {
       const file = path === undefined ? undefined : join(dirname(id), `${path}.ts`)
-      if (file === undefined || !existsSync(file))
-        return match.replace('import.meta.url', ownUrl)
+      if (file === undefined || !existsSync(file)) return match.replace('import.meta.url', ownUrl)
       const name = `${moduleOf(file).replaceAll('/', '-')}.js`
       if (!workers.has(name)) this.emitFile({ type: 'chunk', id: file, fileName: `entries/${name}` })
       workers.add(name)

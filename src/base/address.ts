@@ -12,6 +12,9 @@ export type Uid = string
 /** A placeholder for "no incarnation". It is never generated. */
 export const NO_UID: Uid = '0000000000000000'
 
+/** The longest host name, in UTF-8 bytes. */
+export const HOST_BYTES_MAX = 255
+
 /** A node's network address. `host` is a name, or an IPv4 or IPv6 literal without brackets. */
 export interface Address {
   readonly host: string

@@ -1,6 +1,7 @@
 /** `skein agent`: defines the flags and converts them to the options of one node. */
 import { Command, Option } from 'commander'
 import { isSkeinError } from '../base/errors.js'
+import { warnOfSetting } from '../base/options/setting-warning.js'
 import { settingsFromEnv } from '../node/settings/from-env.js'
 import { joinOptions, type NodeSettings, settingsFault } from '../node/settings/settings.js'
 import {
@@ -12,7 +13,6 @@ import {
   TRANSPORT_SETTINGS,
 } from '../node/settings/table.js'
 import { sourcesOf, warnOfIgnoredTls } from '../node/settings/tls.js'
-import { warnOfSetting } from '../base/options/setting-warning.js'
 import { exitHelp } from './exit.js'
 import { importAgent } from './import-agent.js'
 import { addSettingFlags, warnOfUnusedVariables } from './setting-flags.js'

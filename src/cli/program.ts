@@ -1,4 +1,4 @@
-/** Assembles the `skein` program. Commands load lazily, because some import the simulator. */
+/** Assembles the `skein` program. Commands load lazily, so that each starts quickly. */
 import { createRequire } from 'node:module'
 import { Command } from 'commander'
 import { exitTable } from './exit.js'
@@ -6,10 +6,11 @@ import { withUsageErrors } from './failure.js'
 
 const { version } = createRequire(import.meta.url)('../../package.json') as { version: string }
 
-/** In the order of `skein --help`. */
-const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
+/** By name, in the order of `skein --help`. */
+export type Commands = Readonly<Record<string, () => Promise<Command>>>
+
+const CLUSTER_COMMANDS: Commands = {
   agent: async () => (await import('./agent-command.js')).agentCommand(),
-  demo: async () => (await import('../lab/commands/demo/demo-command.js')).demoCommand(),
   call: async () => (await import('./call/call-command.js')).callCommand(),
   members: async () => (await import('./operate/members-command.js')).membersCommand(),
   watch: async () => (await import('./watch/watch-command.js')).watchCommand(),
@@ -22,13 +23,11 @@ const COMMANDS: Readonly<Record<string, () => Promise<Command>>> = {
   found: async () => (await import('./operate/found-command.js')).foundCommand(),
   leave: async () => (await import('./operate/leave-command.js')).leaveCommand(),
   decide: async () => (await import('./decide/decide-command.js')).decideCommand(),
-  simulate: async () => (await import('../lab/commands/simulate/simulate-command.js')).simulateCommand(),
-  accuracy: async () => (await import('../lab/commands/accuracy/accuracy-command.js')).accuracyCommand(),
-  load: async () => (await import('../lab/commands/load/load-command.js')).loadCommand(),
 }
 
 /** `words` are the arguments. Loads only the command that they name, or all commands if they name none. */
-export async function programFor(words: readonly string[]): Promise<Command> {
+export async function programFor(words: readonly string[], labCommands: Commands): Promise<Command> {
+  const commands = { ...CLUSTER_COMMANDS, ...labCommands }
   const program = new Command('skein')
     .description('Cluster membership and low-latency messaging for Node.js')
     .version(version)
@@ -42,8 +41,8 @@ export async function programFor(words: readonly string[]): Promise<Command> {
     withUsageErrors(program).error(
       'skein compact no longer exists. Remove it from your script: a dataDir needs no preparation for a backup or a rollback',
     )
-  const wanted = Object.hasOwn(COMMANDS, name) ? [name] : Object.keys(COMMANDS)
-  for (const command of await Promise.all(wanted.map((each) => COMMANDS[each]!())))
+  const wanted = Object.hasOwn(commands, name) ? [name] : Object.keys(commands)
+  for (const command of await Promise.all(wanted.map((each) => commands[each]!())))
     program.addCommand(command)
   if (isCompleting || wanted.length > 1)
     await (await import('./completion.js')).addCompletion(program, isCompleting ? words.slice(2) : [])

@@ -1,11 +1,11 @@
 /** Turns the table of settings into flags, and warns of flags and variables that have no effect. */
 import { type Command, Option } from 'commander'
+import { warnOfSetting } from '../base/options/setting-warning.js'
 import { type Discovery, kubernetesDiscovery } from '../discovery/index.js'
 import { parseDiscovery } from '../node/settings/discovery.js'
 import { BOOLEANS, flagOf, type SettingTable, variableOf } from '../node/settings/kinds.js'
 import { SETTINGS, TLS_SETTINGS } from '../node/settings/table.js'
 import { type Environment, warnOfUnknownVariables } from '../node/settings/variables.js'
-import { warnOfSetting } from '../base/options/setting-warning.js'
 import { flagParser } from './flag-parser.js'
 
 /** The last argument of each flag that was given, by setting. */

@@ -1,6 +1,7 @@
 /** Validates the argument of `goOnWithout`, which cannot be undone. */
-import type { ClusterState } from '../membership/model/model.js'
+
 import { InvalidOptionError } from '../base/options/invalid-option.js'
+import type { ClusterState } from '../membership/model/model.js'
 import { findMember, type NodeReference } from './messaging/member-lookup.js'
 import { nodeText } from './text/events.js'
 

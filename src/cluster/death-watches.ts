@@ -1,8 +1,8 @@
 /** Implements `cluster.watch`, which reports the termination of another node. */
 import type { Uid, UniqueAddress } from '../base/address.js'
+import { Deferred } from '../base/time/deferred.js'
 import type { Input } from '../membership/model/machine-io.js'
 import type { TerminationCause } from '../membership/model/model.js'
-import { Deferred } from '../base/time/deferred.js'
 
 export interface WatchOptions {
   /**

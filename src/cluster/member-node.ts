@@ -4,12 +4,22 @@
  */
 
 import { type InspectOptions, inspect } from 'node:util'
+import { formatAddress, type UniqueAddress } from '../base/address.js'
+import { SkeinError } from '../base/errors.js'
+import {
+  AWAIT_IT,
+  isEventArgument,
+  listenerMethod,
+  notOptions,
+  refuseOptions,
+} from '../base/options/argument.js'
+import { integer } from '../base/options/checks.js'
+import { DefaultLogger } from '../base/options/default-logger.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { decideAll } from '../membership/downing/decide-all.js'
 import { formationFacts } from '../membership/founding/formation-facts.js'
-import { formatAddress, type UniqueAddress } from '../base/address.js'
 import type { ClusterState, Member, Metadata } from '../membership/model/model.js'
 import type { IdentityRules } from '../membership/model/settings.js'
-import { SkeinError } from '../base/errors.js'
 import type { Answers, RequestAllOptions } from '../messaging/broadcast/answers.js'
 import type { Payload } from '../messaging/bytes.js'
 import { callTimeout } from '../messaging/check-options.js'
@@ -26,10 +36,6 @@ import type { RoleRouterOptions, RouterOptions } from '../messaging/routing/rout
 import { drainOnShutdown, unanswered } from '../messaging/shutdown/request-drain.js'
 import { ShutdownSequence } from '../messaging/shutdown/shutdown-sequence.js'
 import { holdingTurn } from '../messaging/turns/running-turn.js'
-import { AWAIT_IT, isEventArgument, listenerMethod, notOptions, refuseOptions } from '../base/options/argument.js'
-import { integer } from '../base/options/checks.js'
-import { DefaultLogger } from '../base/options/default-logger.js'
-import { InvalidOptionError } from '../base/options/invalid-option.js'
 import type { CertificateOptions, DataLane, PeerStatus } from '../transport/transport.js'
 import { checkGivenUp } from './check-go-on-without.js'
 import { serveView } from './client-views.js'

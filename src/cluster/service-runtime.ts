@@ -1,7 +1,9 @@
 /** The interface that a node provides to its services, such as sessions, the directory and units. */
 
-import type { FormationFacts } from '../membership/founding/formation-facts.js'
 import type { Uid } from '../base/address.js'
+import type { Logger } from '../base/options/types.js'
+import type { ShellClock } from '../base/time/clock.js'
+import type { FormationFacts } from '../membership/founding/formation-facts.js'
 import type { Affiliation, ClusterState, Member, ReportedDate } from '../membership/model/model.js'
 import type { SizeThresholds } from '../membership/model/size-thresholds.js'
 import type { Payload } from '../messaging/bytes.js'
@@ -20,8 +22,6 @@ import type { Reach } from '../messaging/peers/local-reachability.js'
 import type { ListenOptions } from '../messaging/registration.js'
 import type { RouterPorts } from '../messaging/routing/ports.js'
 import type { ShutdownHooks } from '../messaging/shutdown/shutdown-sequence.js'
-import type { Logger } from '../base/options/types.js'
-import type { ShellClock } from '../base/time/clock.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events/events.js'
 
 export type { Affiliation }

@@ -1,13 +1,13 @@
 /** A node's event subscription API: listeners, iterators, promises and support for `node:events`. */
 
-import type { ClusterState } from '../membership/model/model.js'
-import { Messenger } from '../messaging/messenger.js'
-import type { ListenOptions, Registration } from '../messaging/registration.js'
 import { refuseOptions } from '../base/options/argument.js'
 import { abortSignal, integer } from '../base/options/checks.js'
 import { intendedName } from '../base/options/nearest.js'
 import { refuseUnknownEvent } from '../base/options/spelling.js'
 import type { ShellClock } from '../base/time/clock.js'
+import type { ClusterState } from '../membership/model/model.js'
+import { Messenger } from '../messaging/messenger.js'
+import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { EventOf, ShellEventType, StreamItem } from './events/events.js'
 import { type EventHub, internal, type Listener } from './events/hub.js'
 import { EVENT_TYPES } from './events/types.js'

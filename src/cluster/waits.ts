@@ -1,11 +1,11 @@
 /** Implements `until` and the promise form of `once`, with timeouts, abort signals and rejection on close. */
 
-import type { ClusterState } from '../membership/model/model.js'
-import { PendingWaits, type WaitOptions } from '../messaging/events/pending-waits.js'
 import { synchronous } from '../base/options/predicate.js'
 import { refuseUnknownEvent } from '../base/options/spelling.js'
 import type { ShellClock } from '../base/time/clock.js'
 import { queueMicrotask } from '../base/time/unfaked.js'
+import type { ClusterState } from '../membership/model/model.js'
+import { PendingWaits, type WaitOptions } from '../messaging/events/pending-waits.js'
 import type { EventOf, ShellEventType } from './events/events.js'
 import type { EventHub } from './events/hub.js'
 import { EVENT_TYPES } from './events/types.js'

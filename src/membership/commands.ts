@@ -1,5 +1,6 @@
 /** Executes the commands of this node's application or operator, by passing each to its component. */
 
+import type { Uid } from '../base/address.js'
 import type { Context } from './context/context.js'
 import { prepareShutdown } from './convergence/cluster-shutdown.js'
 import type { Broadcasts } from './gossip/broadcasts.js'
@@ -9,7 +10,6 @@ import type { DeathWatch } from './leave/death-watch.js'
 import type { Leaving } from './leave/leaving.js'
 import type { SystemMessages } from './leave/system-messages.js'
 import { goOnWithout, missingQuorumWarning } from './merge/force-new-cluster.js'
-import type { Uid } from '../base/address.js'
 import type { Quarantine } from './reachability/quarantine.js'
 
 export class Commands {

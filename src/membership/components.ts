@@ -3,6 +3,8 @@
  * other dependencies as constructor arguments. A component whose timers trigger rules, or must discount
  * local pauses, is added to the registry.
  */
+
+import type { Uid } from '../base/address.js'
 import { Commands } from './commands.js'
 import { ComponentRegistry } from './component-registry.js'
 import { Context } from './context/context.js'
@@ -29,7 +31,6 @@ import { SelfQuarantine } from './leave/self-quarantine.js'
 import { SystemMessages } from './leave/system-messages.js'
 import { ClusterMerge } from './merge/cluster-merge.js'
 import { StaleYield } from './merge/stale-yield.js'
-import type { Uid } from '../base/address.js'
 import type { Notice, TerminationReason } from './model/model.js'
 import type { MachineSettings } from './model/settings.js'
 import { LostPromotions } from './quorum/lost-promotions.js'

@@ -4,9 +4,9 @@
  * Rule numbers such as F5 refer to `docs/internals/rules.md`.
  */
 
+import type { Uid, UniqueAddress } from '../base/address.js'
 import type { Components } from './components.js'
 import type { MemberMessage } from './input-kinds.js'
-import type { Uid, UniqueAddress } from '../base/address.js'
 import type { Input } from './model/machine-io.js'
 import type { Message } from './model/messages.js'
 import { isValidDelta } from './state/validate-delta.js'

@@ -12,12 +12,12 @@
  * 5. Deadline: compute when the next step is due.
  */
 
+import type { Uid } from '../base/address.js'
 import { Components } from './components.js'
 import { type Context, earliest } from './context/context.js'
 import { applyInput } from './dispatch.js'
 import type { FormationTracker } from './founding/formation-facts.js'
 import { isDeferrable, isDetectorEvent, isGossipOrDeadline, startsVoting } from './input-kinds.js'
-import type { Uid } from '../base/address.js'
 import type { Observation as DowningObservation } from './model/downing-strategy.js'
 import type { Effect, Input } from './model/machine-io.js'
 import type { Affiliation, ClusterState, Member, ReportedDate } from './model/model.js'

@@ -1,9 +1,9 @@
 /** Validates the options of a single message, request or stream. Calls without options skip these checks. */
 
-import type { Handled } from '../membership/model/handled.js'
 import { AWAIT_IT, optionsCheck } from '../base/options/argument.js'
 import { abortSignal } from '../base/options/checks.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
+import type { Handled } from '../membership/model/handled.js'
 import { callTimeout, timeoutCheck } from './check-options.js'
 import { about } from './failures.js'
 import { copyHeaders } from './headers.js'

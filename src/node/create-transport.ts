@@ -1,8 +1,15 @@
 /** `createTransport`: messaging without cluster membership, with peers identified by address. */
 
 import { type InspectOptions, inspect } from 'node:util'
-import { NodeCertificates, warnOfCertificate } from '../cluster/diagnostics/node-certificates.js'
 import { type Address, formatAddress, parseAddress, type Uid } from '../base/address.js'
+import { listenerMethod, optionsObject, refuseOptions } from '../base/options/argument.js'
+import { callable, flag, integer, logger, text } from '../base/options/checks.js'
+import { DefaultLogger, needsAction } from '../base/options/default-logger.js'
+import { InvalidOptionError } from '../base/options/invalid-option.js'
+import { namesOf, Reader } from '../base/options/reader.js'
+import type { AddressOption, Logger, SecretOption } from '../base/options/types.js'
+import { backgroundClock, type ShellClock, systemClock } from '../base/time/clock.js'
+import { NodeCertificates, warnOfCertificate } from '../cluster/diagnostics/node-certificates.js'
 import { readMessaging } from '../messaging/check-options.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
 import { type AnyListener, Listeners } from '../messaging/events/listeners.js'
@@ -22,10 +29,14 @@ import type { Router } from '../messaging/routing/router.js'
 import { ProcessHold } from '../messaging/shutdown/process-hold.js'
 import { TransportShutdown, type TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
 import type { ManagementOptions } from '../operate/management/options.js'
-import { listenerMethod, optionsObject, refuseOptions } from '../base/options/argument.js'
-import { callable, flag, integer, logger, text } from '../base/options/checks.js'
-import { DefaultLogger, needsAction } from '../base/options/default-logger.js'
-import { InvalidOptionError } from '../base/options/invalid-option.js'
+import { callerAddress } from '../transport/caller-address.js'
+import { chooseTransport, type TransportChoice } from '../transport/choice.js'
+import type { LaneDialler } from '../transport/data/data-plane.js'
+import { withLanes } from '../transport/data/lane-status.js'
+import { STANDALONE_NAME } from '../transport/defaults.js'
+import { nextUid } from '../transport/incarnation.js'
+import { TRANSPORT_LIMITS } from '../transport/limits.js'
+import { nativeAvailable } from '../transport/native/load.js'
 import {
   admissionOf,
   readAddresses,
@@ -35,17 +46,6 @@ import {
   readTransport,
 } from '../transport/network-options.js'
 import { refuseOpenListener } from '../transport/open-listener.js'
-import { namesOf, Reader } from '../base/options/reader.js'
-import type { AddressOption, Logger, SecretOption, TransportFactory } from '../base/options/types.js'
-import { backgroundClock, type ShellClock, systemClock } from '../base/time/clock.js'
-import { callerAddress } from '../transport/caller-address.js'
-import { chooseTransport, type TransportChoice } from '../transport/choice.js'
-import type { LaneDialler } from '../transport/data/data-plane.js'
-import { withLanes } from '../transport/data/lane-status.js'
-import { STANDALONE_NAME } from '../transport/defaults.js'
-import { nextUid } from '../transport/incarnation.js'
-import { TRANSPORT_LIMITS } from '../transport/limits.js'
-import { nativeAvailable } from '../transport/native/load.js'
 import type {
   CertificateOptions,
   DialOptions,
@@ -54,6 +54,7 @@ import type {
   TlsOptions,
   Transport,
   TransportEvent,
+  TransportFactory,
   TransportIdentity,
   TransportKind,
   TransportOptions,

@@ -1,7 +1,8 @@
 /** Lists the effective options of `joinCluster`, including management, bootstrap and storage. */
-import { resolveBootstrapOptions } from '../discovery/bootstrap/options.js'
-import { describeOptions as describeMember, type OptionDescription } from '../cluster/options/describe.js'
+
 import { formatAddress } from '../base/address.js'
+import { describeOptions as describeMember, type OptionDescription } from '../cluster/options/describe.js'
+import { resolveBootstrapOptions } from '../discovery/bootstrap/options.js'
 import { resolveManagementOptions } from '../operate/management/options.js'
 import { checkNodeOptions, type JoinOptions } from './join-options.js'
 

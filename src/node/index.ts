@@ -4,9 +4,23 @@
  */
 import '../base/platform/node-version.js'
 
-export type { BootstrapOptions } from '../discovery/bootstrap/options.js'
-export type { ClientEvent, ClusterClient, ConnectOptions } from '../operate/client/client.js'
-export { connectCluster } from './client/connect-cluster.js'
+export type { Address, Uid, UniqueAddress } from '../base/address.js'
+export {
+  isSkeinError,
+  type RemoteCause,
+  SkeinError,
+  type SkeinErrorCode,
+  type SkeinErrorOf,
+} from '../base/errors.js'
+export { InvalidOptionError } from '../base/options/invalid-option.js'
+export type {
+  AddressInput,
+  AddressListInput,
+  AddressOption,
+  Logger,
+  OptionOrigin,
+  SecretOption,
+} from '../base/options/types.js'
 export type { DeathWatchHandle, Termination, WatchOptions } from '../cluster/death-watches.js'
 export { DetectionInfeasibleError } from '../cluster/detection/infeasible.js'
 export type {
@@ -63,6 +77,7 @@ export {
   unsafeAutoDown,
 } from '../cluster/options/strategies.js'
 export type { WaitOptions } from '../cluster/waits.js'
+export type { BootstrapOptions } from '../discovery/bootstrap/options.js'
 export { indirectVerdict } from '../membership/downing/strategies/indirectly-connected.js'
 export type { KeepMajorityOptions } from '../membership/downing/strategies/keep-majority.js'
 export type { KeepOldestOptions } from '../membership/downing/strategies/keep-oldest.js'
@@ -70,7 +85,6 @@ export type { KeepRefereeOptions } from '../membership/downing/strategies/keep-r
 export type { DowningOptions } from '../membership/downing/strategies/options.js'
 export type { StaticQuorumOptions } from '../membership/downing/strategies/static-quorum.js'
 export type { UnsafeAutoDownOptions } from '../membership/downing/strategies/unsafe-auto-down.js'
-export type { Address, Uid, UniqueAddress } from '../base/address.js'
 export type { DataCenter } from '../membership/model/data-centers.js'
 export type {
   DowningStrategy,
@@ -100,14 +114,6 @@ export type {
 } from '../membership/model/model.js'
 export type { AggregationPolicy } from '../membership/model/settings.js'
 export { type Zone, zonesOf } from '../membership/model/zones.js'
-export type { DetectionSetting, DetectionTargets } from '../transport/detectors/quality/configurator.js'
-export {
-  isSkeinError,
-  type RemoteCause,
-  SkeinError,
-  type SkeinErrorCode,
-  type SkeinErrorOf,
-} from '../base/errors.js'
 export type {
   Answer,
   Answers,
@@ -194,25 +200,9 @@ export type {
 } from '../messaging/routing/router-options.js'
 export type { RoutingStrategyName } from '../messaging/routing/strategy.js'
 export type { TransportClosed, TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
-export {
-  type CreateTransportOptions,
-  createTransport,
-} from './create-transport.js'
-export { describeOptions } from './describe-join-options.js'
-export { type JoinOptions, joinCluster } from './join-cluster.js'
-export { optionsFromEnv } from './settings/from-env.js'
-export type { Cluster, UnitCalls } from './skein-node.js'
+export type { ClientEvent, ClusterClient } from '../operate/client/client.js'
 export { type ControlOptions, type ControlSocket, serveControl } from '../operate/control-socket/server.js'
 export type { ManagementOptions } from '../operate/management/options.js'
-export { InvalidOptionError } from '../base/options/invalid-option.js'
-export type {
-  AddressInput,
-  AddressListInput,
-  AddressOption,
-  Logger,
-  OptionOrigin,
-  SecretOption,
-} from '../base/options/types.js'
 export type { Directory, DirectoryRecord, JsonValue } from '../services/directory/directory.js'
 export type { Election, ElectionOptions, Lock, LockOptions, Tenure } from '../services/locks/lock.js'
 export type { SessionOptions } from '../services/sessions/options.js'
@@ -259,6 +249,7 @@ export type {
 } from '../services/units/state/options.js'
 export type { DeepReadonly } from '../services/units/state/read-only.js'
 export type { UnitAnswer, UnitContext } from '../services/units/unit.js'
+export type { DetectionSetting, DetectionTargets } from '../transport/detectors/quality/configurator.js'
 export type {
   CertificateOptions,
   DataLane,
@@ -273,3 +264,12 @@ export type {
   TlsOptions,
   WhyNotUnix,
 } from '../transport/transport.js'
+export { type ConnectOptions, connectCluster } from './client/connect-cluster.js'
+export {
+  type CreateTransportOptions,
+  createTransport,
+} from './create-transport.js'
+export { describeOptions } from './describe-join-options.js'
+export { type JoinOptions, joinCluster } from './join-cluster.js'
+export { optionsFromEnv } from './settings/from-env.js'
+export type { Cluster, UnitCalls } from './skein-node.js'

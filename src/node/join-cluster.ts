@@ -1,5 +1,7 @@
 /** `joinCluster`: assembles a node from a member, its storage and an optional management server. */
 
+import { logger as checkedLogger } from '../base/options/checks.js'
+import { DefaultLogger, needsAction } from '../base/options/default-logger.js'
 import { systemGauges } from '../cluster/diagnostics/os-resources.js'
 import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import { type JoinEnvironment, startMember } from '../cluster/join-as-member.js'
@@ -7,8 +9,6 @@ import type { MemberNode } from '../cluster/member-node.js'
 import type { Membership } from '../cluster/membership.js'
 import { describeOptions } from '../cluster/options/describe.js'
 import type { Known } from '../cluster/options/member-options.js'
-import { logger as checkedLogger } from '../base/options/checks.js'
-import { DefaultLogger, needsAction } from '../base/options/default-logger.js'
 import type { ServiceDisk } from '../services/assembly/services.js'
 import { FaultFeed } from '../services/storage/faults.js'
 import { membersFileIn } from '../services/storage/members-file.js'

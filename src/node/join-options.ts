@@ -1,11 +1,11 @@
 /** The options that `joinCluster` adds to those of a member, and their validation. */
 
-import type { BootstrapOptions } from '../discovery/bootstrap/options.js'
-import type { Arbiter } from '../cluster/lease/arbiter.js'
-import type { MemberOptions } from '../cluster/options/member-options.js'
-import type { ManagementOptions } from '../operate/management/options.js'
 import { type Check, callable, flag, integer, text } from '../base/options/checks.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
+import type { Arbiter } from '../cluster/lease/arbiter.js'
+import type { MemberOptions } from '../cluster/options/member-options.js'
+import type { BootstrapOptions } from '../discovery/bootstrap/options.js'
+import type { ManagementOptions } from '../operate/management/options.js'
 import { FAILOVER_MS_MAX, FAILOVER_MS_MIN } from '../services/authority/protocol/timing.js'
 import type { SnapshotStore } from '../services/snapshots/snapshot-store.js'
 import { STORAGE_LIMITS } from '../services/storage/limits.js'

@@ -1,12 +1,13 @@
 /** Recognises an option of `joinCluster` at the wrong level, or under the name of its flag. */
-import { BOOTSTRAP_NAMES } from '../discovery/bootstrap/options.js'
+
+import { InvalidOptionError, redacted } from '../base/options/invalid-option.js'
+import { intendedName } from '../base/options/nearest.js'
 import { DETECTION_DEFAULTS } from '../cluster/detection/targets.js'
 import { OPTION_NAMES } from '../cluster/options/resolve.js'
 import { TIME_NAMES } from '../cluster/options/strategies.js'
+import { BOOTSTRAP_NAMES } from '../discovery/bootstrap/options.js'
 import { MESSAGING_NAMES } from '../messaging/check-options.js'
 import { MANAGEMENT_NAMES } from '../operate/management/options.js'
-import { InvalidOptionError, redacted } from '../base/options/invalid-option.js'
-import { intendedName } from '../base/options/nearest.js'
 import { DIAL_DEFAULTS, HEARTBEAT_DEFAULTS } from '../transport/defaults.js'
 
 /** The options that refuse unknown fields. */

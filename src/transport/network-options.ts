@@ -2,6 +2,19 @@
  * Reads the network options shared by nodes and clients: addresses, transport, heartbeats and credentials.
  */
 import { type Address, formatAddress } from '../base/address.js'
+import {
+  address,
+  type Check,
+  integer,
+  isUnspecified,
+  listOf,
+  oneOf,
+  real,
+  text,
+} from '../base/options/checks.js'
+import { InvalidOptionError, refuseUnknownKeys } from '../base/options/invalid-option.js'
+import type { Reader } from '../base/options/reader.js'
+import type { Logger } from '../base/options/types.js'
 import { BadTlsOption } from '../transport/bad-tls-option.js'
 import {
   ACCEPTABLE_PAUSE_MIN_MS,
@@ -20,10 +33,7 @@ import {
   type TlsOptions,
   type TransportOptions,
 } from '../transport/transport.js'
-import { address, type Check, integer, isUnspecified, listOf, oneOf, real, text } from '../base/options/checks.js'
-import { InvalidOptionError, refuseUnknownKeys } from '../base/options/invalid-option.js'
-import type { Reader } from '../base/options/reader.js'
-import type { Logger, TransportFactory } from '../base/options/types.js'
+import type { TransportFactory } from './transport.js'
 
 const HOUR_MS = 3_600_000
 

@@ -2,11 +2,11 @@
 import { lookup } from 'node:dns/promises'
 import { isIP } from 'node:net'
 import { errorText } from '../base/errors.js'
-import { cannotListen } from '../transport/cannot-listen.js'
-import type { TransportOptions } from '../transport/transport.js'
 import { isLoopback } from '../base/options/checks.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { warnOfSetting } from '../base/options/setting-warning.js'
+import { cannotListen } from '../transport/cannot-listen.js'
+import type { TransportOptions } from '../transport/transport.js'
 
 type Listener = Pick<TransportOptions, 'listen' | 'dialsOnly' | 'secrets' | 'isNetworkTrusted' | 'tls'>
 

@@ -10,8 +10,8 @@
  */
 
 import type { Address, Uid } from '../base/address.js'
-import type { Shadow } from './detectors/detection-tally.js'
 import type { DataLane, LaneName, WhyNotUnix } from '../wire/handshake/lanes.js'
+import type { Shadow } from './detectors/detection-tally.js'
 import type { LaneSocket } from './lane-socket.js'
 import type { PeerCertificate } from './peer-certificate.js'
 
@@ -514,3 +514,6 @@ export interface Transport {
   /** Sends a goodbye on every link, drains and closes. Idempotent. No event follows. */
   close(): Promise<void>
 }
+
+/** Creates a custom implementation of `Transport`. */
+export type TransportFactory = (options: TransportOptions) => Transport

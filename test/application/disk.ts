@@ -1,11 +1,11 @@
 /** The disk of one machine. Its writes take time, so that saves overlap and share batches. */
 import type { Cluster } from '../../src/node/index.js'
-import { LoggedBackend } from '../../src/services/snapshots/changes/logged-backend.js'
-import type { SnapshotMeta } from '../../src/services/snapshots/model/backend.js'
 import type { DiskFault } from '../../src/node/subpaths/testing.js'
 import type { DiskInMemory } from '../../src/node/test-cluster/memory-storage.js'
 import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
 import { diskOf } from '../../src/node/test-cluster/test-process.js'
+import { LoggedBackend } from '../../src/services/snapshots/changes/logged-backend.js'
+import type { SnapshotMeta } from '../../src/services/snapshots/model/backend.js'
 import type { Process } from './process.js'
 import type { Choices, World } from './world.js'
 

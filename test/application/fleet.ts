@@ -1,11 +1,18 @@
 /** Starts the application's processes, and restarts those that end, as an orchestrator does. */
-import { connectWithEnvironment } from '../../src/node/client/connect-cluster.js'
+
+import { Deferred } from '../../src/base/time/deferred.js'
 import { seededSources } from '../../src/cluster/lifecycle/sources.js'
-import { type Cluster, type DowningStrategy, isSkeinError, leaseMajority, manual } from '../../src/node/index.js'
+import { connectWithEnvironment } from '../../src/node/client/connect-cluster.js'
+import {
+  type Cluster,
+  type DowningStrategy,
+  isSkeinError,
+  leaseMajority,
+  manual,
+} from '../../src/node/index.js'
 import type { TestNodeOptions } from '../../src/node/subpaths/testing.js'
 import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
 import { exitProcess } from '../../src/node/test-cluster/test-process.js'
-import { Deferred } from '../../src/base/time/deferred.js'
 import { START_DATE_MS, testCluster } from '../support/test-cluster.js'
 import { virtualLease } from '../support/virtual-lease.js'
 import { Disk } from './disk.js'

@@ -1,8 +1,9 @@
 /** What the parts of one run share: the plan, the cluster, the history and the random choices. */
-import type { Address } from '../../src/node/index.js'
-import type { TestCluster } from '../../src/node/subpaths/testing.js'
+
 import { Deferred } from '../../src/base/time/deferred.js'
 import { createRandom, forkRandom, type Random, randomInteger } from '../../src/base/time/random.js'
+import type { Address } from '../../src/node/index.js'
+import type { TestCluster } from '../../src/node/subpaths/testing.js'
 import { History } from './history.js'
 import type { Feature, Plan } from './plan.js'
 import type { Process } from './process.js'

@@ -6,6 +6,7 @@ import { EXIT } from '../../src/cli/exit.js'
 
 const PAGE = readFileSync(new URL('../../docs/reference/cli.md', import.meta.url), 'utf8')
 const PROGRAM = new URL('../../dist/cli/program.js', import.meta.url).href
+const LAB = new URL('../../dist/lab/commands/index.js', import.meta.url).href
 
 /**
  * Runs the build in a child process, because loading all commands imports the simulator. Skips hidden
@@ -13,12 +14,13 @@ const PROGRAM = new URL('../../dist/cli/program.js', import.meta.url).href
  */
 const LIST = `
 import { programFor } from '${PROGRAM}'
+import { LAB_COMMANDS } from '${LAB}'
 const named = (command, before) =>
   command.createHelp().visibleCommands(command).filter((below) => below.name() !== 'help').flatMap((below) => {
     const name = before + below.name()
     return [{ name, flags: below.options.map(({ long }) => long) }, ...named(below, name + ' ')]
   })
-console.log(JSON.stringify(named(await programFor([]), '')))`
+console.log(JSON.stringify(named(await programFor([], LAB_COMMANDS), '')))`
 
 const commands: readonly { readonly name: string; readonly flags: readonly string[] }[] = JSON.parse(
   execFileSync(process.execPath, ['--input-type=module', '-e', LIST], { encoding: 'utf8' }),

@@ -1,6 +1,7 @@
 /** Renders `skein watch` without a terminal. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { makeUid } from '../../src/base/address.js'
 import { membersView } from '../../src/cli/operate/members-view.js'
 import { receivedText } from '../../src/cli/watch/event-lines.js'
 import { pageLines, type Seen } from '../../src/cli/watch/page.js'
@@ -12,7 +13,6 @@ import {
   type ViewSettings,
 } from '../../src/cli/watch/view-settings.js'
 import type { ClusterExplanation } from '../../src/cluster/diagnostics/explanation.js'
-import { makeUid } from '../../src/base/address.js'
 import type { Member } from '../../src/membership/model/model.js'
 import { aMember, aState } from '../support/members.js'
 

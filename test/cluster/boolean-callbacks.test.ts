@@ -1,10 +1,10 @@
 /** Callbacks that must return a boolean, and return a promise or nothing. */
 import { expect, it } from 'vitest'
-import { LeaseRenewer } from '../../src/cluster/lease/lease-renewer.js'
-import { keepMajority, leaseMajority, memoryLease } from '../../src/node/index.js'
-import { flatbuffersCodec } from '../../src/messaging/codecs/flatbuffers.js'
-import { RequestTimer, withTimeouts } from '../../src/services/snapshots/object/request-timeouts.js'
 import { VirtualClock } from '../../src/base/time/virtual-clock.js'
+import { LeaseRenewer } from '../../src/cluster/lease/lease-renewer.js'
+import { flatbuffersCodec } from '../../src/messaging/codecs/flatbuffers.js'
+import { keepMajority, leaseMajority, memoryLease } from '../../src/node/index.js'
+import { RequestTimer, withTimeouts } from '../../src/services/snapshots/object/request-timeouts.js'
 import { testCluster } from '../support/test-cluster.js'
 
 const nothing = (() => {}) as () => never

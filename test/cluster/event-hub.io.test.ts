@@ -1,9 +1,9 @@
 import diagnostics from 'node:diagnostics_channel'
 import { describe, expect, it } from 'vitest'
+import type { Logger } from '../../src/base/options/types.js'
 import type { DiagnosticsMessage, ShellEvent, StreamItem } from '../../src/cluster/events/events.js'
 import { EVENT_CHANNEL, EventHub } from '../../src/cluster/events/hub.js'
 import type { ClusterState } from '../../src/membership/model/model.js'
-import type { Logger } from '../../src/base/options/types.js'
 import { nextUncaught } from './support.js'
 
 const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const

@@ -1,7 +1,7 @@
 import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { SkeinError } from '../../src/base/errors.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { Membership } from '../../src/cluster/membership.js'
-import { SkeinError } from '../../src/base/errors.js'
 import { waitFor } from '../support/wait.js'
 import { recordingLogger } from './support.js'
 

@@ -1,11 +1,11 @@
 /** Tests the lifecycle of one incarnation: the inputs to its state machine, its events and their timing. */
 
 import { describe, expect, it, vi } from 'vitest'
+import type { Address } from '../../src/base/address.js'
+import { Deferred } from '../../src/base/time/deferred.js'
 import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
 import type { FindSeeds } from '../../src/cluster/lifecycle/supervisor.js'
 import { leaseMajority } from '../../src/cluster/options/lease-majority.js'
-import type { Address } from '../../src/base/address.js'
-import { Deferred } from '../../src/base/time/deferred.js'
 import { aMember } from '../support/members.js'
 import { joining, member, OTHER, OWN, starting } from './scripted-node.js'
 import { nextUncaught } from './support.js'

@@ -1,9 +1,9 @@
 /** Tests the state that carries over between incarnations, and the commands allowed in between. */
 
 import { describe, expect, it, vi } from 'vitest'
+import { Deferred } from '../../src/base/time/deferred.js'
 import type { ClusterEvent } from '../../src/membership/model/model.js'
 import type { LastMember } from '../../src/membership/model/settings.js'
-import { Deferred } from '../../src/base/time/deferred.js'
 import { checkTls } from '../../src/transport/tls-options.js'
 import type { PeerStatus } from '../../src/transport/transport.js'
 import { aMember } from '../support/members.js'

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { lastMembersOf, othersOf, withFormer } from '../../src/cluster/founding/last-members.js'
-import type { LastMember } from '../../src/membership/model/settings.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
+import type { LastMember } from '../../src/membership/model/settings.js'
 
 const names = (members: readonly LastMember[] | undefined) => members?.map(({ nodeId }) => nodeId)
 

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { InvalidOptionError } from '../../src/base/options/invalid-option.js'
 import { memoryLease } from '../../src/cluster/lease/memory-lease.js'
 import { leaseMajority } from '../../src/cluster/options/lease-majority.js'
 import type { MemberOptions } from '../../src/cluster/options/member-options.js'
@@ -12,7 +13,6 @@ import {
 import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { staticQuorum } from '../../src/membership/downing/strategies/static-quorum.js'
 import { unsafeAutoDown } from '../../src/membership/downing/strategies/unsafe-auto-down.js'
-import { InvalidOptionError } from '../../src/base/options/invalid-option.js'
 
 const BASE: MemberOptions = { name: 'orders', listen: '127.0.0.1:7355' }
 const OWN_STRATEGY = { name: 'own', decide: () => ({ decision: 'downNothing', evidence: {} }) } as const

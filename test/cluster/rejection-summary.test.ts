@@ -1,9 +1,9 @@
 /** How rejected connections and failed lookups are logged. */
 import { expect, it } from 'vitest'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import type { EventOf } from '../../src/cluster/events/events.js'
 import { RepeatSummary } from '../../src/cluster/events/repeats.js'
 import { eventText } from '../../src/cluster/text/events.js'
-import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 
 type Rejected = EventOf<'connectionRejected'>
 

@@ -1,11 +1,11 @@
 /** Waiting for a removal leaves nothing behind, however it ends. */
 import { expect, it } from 'vitest'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import type { ShellEventType } from '../../src/cluster/events/events.js'
 import { EventHub, type Listener } from '../../src/cluster/events/hub.js'
 import { Removals } from '../../src/cluster/removal-waits.js'
 import type { ClusterState, Member } from '../../src/membership/model/model.js'
 import { silent } from '../../src/transport/network-options.js'
-import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 
 class CountedHub extends EventHub {
   subscriptions = 0

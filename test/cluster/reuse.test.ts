@@ -1,5 +1,7 @@
 /** Reusable parts of a node reset their state and leak nothing. */
 import { describe, expect, it } from 'vitest'
+import { formatAddress } from '../../src/base/address.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { FalsePositiveCounter } from '../../src/cluster/detection/false-positives.js'
 import { CounterSums } from '../../src/cluster/diagnostics/counter-sums.js'
 import { EventHub } from '../../src/cluster/events/hub.js'
@@ -11,10 +13,8 @@ import {
 } from '../../src/cluster/lifecycle/driver.js'
 import { LinkRefs } from '../../src/cluster/lifecycle/link-refs.js'
 import { RejoinPolicy } from '../../src/cluster/lifecycle/rejoin-policy.js'
-import { formatAddress } from '../../src/base/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../src/membership/model/model.js'
 import { silent } from '../../src/transport/network-options.js'
-import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import type { Transport } from '../../src/transport/transport.js'
 
 const members = [{ uid: '0000000000000002', nodeId: 'n2', address: { host: 'h', port: 2 } }] as Member[]

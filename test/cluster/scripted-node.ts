@@ -1,6 +1,8 @@
 /** A complete node in virtual time, with a membership state machine that the test scripts. */
 import { setImmediate as turn } from 'node:timers/promises'
 import { onTestFinished, vi } from 'vitest'
+import type { Address } from '../../src/base/address.js'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import type { ShellEvent, ShellEventType } from '../../src/cluster/events/events.js'
 import { EVENT_TYPES } from '../../src/cluster/events/types.js'
 import type { DrivenMachine, MachineFacts } from '../../src/cluster/lifecycle/driver.js'
@@ -8,10 +10,13 @@ import type { NextPlace, NodeParts } from '../../src/cluster/lifecycle/superviso
 import { MemberNode } from '../../src/cluster/member-node.js'
 import type { MemberOptions } from '../../src/cluster/options/member-options.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
-import type { Address } from '../../src/base/address.js'
 import type { Effect, Input, NextIncarnation } from '../../src/membership/model/machine-io.js'
-import type { ClusterEvent, ClusterState, Member, TerminationReason } from '../../src/membership/model/model.js'
-import { VirtualClock } from '../../src/base/time/virtual-clock.js'
+import type {
+  ClusterEvent,
+  ClusterState,
+  Member,
+  TerminationReason,
+} from '../../src/membership/model/model.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { Transport, TransportEvent } from '../../src/transport/transport.js'
 import { decodeMessage, encodeMessage } from '../../src/wire/messages.js'

@@ -1,8 +1,8 @@
 /** Both sides report a secret mismatch, with the peer and the remedy. */
 import { afterEach, describe, expect, it } from 'vitest'
+import { formatAddress } from '../../src/base/address.js'
 import type { EventOf } from '../../src/cluster/events/events.js'
 import { eventText } from '../../src/cluster/text/events.js'
-import { formatAddress } from '../../src/base/address.js'
 import type { SecretMismatch } from '../../src/transport/transport.js'
 import { waitFor } from '../support/wait.js'
 import { Nodes, type TransportName } from './support.js'

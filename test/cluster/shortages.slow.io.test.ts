@@ -3,11 +3,11 @@ import { execFile, spawnSync } from 'node:child_process'
 import { setImmediate as turn } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { describe, expect, it } from 'vitest'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { clusterFacts } from '../../src/cli/operate/explain-lines.js'
 import type { DescriptorReading, DiskReading } from '../../src/cluster/diagnostics/os-resources.js'
 import { ResourceMonitor } from '../../src/cluster/diagnostics/resource-monitor.js'
 import { eventText } from '../../src/cluster/text/events.js'
-import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { folderForTest } from '../support/folders.js'
 
 const MIB = 2 ** 20

@@ -1,13 +1,13 @@
 /** Every API names the right spelling of an option or event. */
 import { on, once } from 'node:events'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { intendedName } from '../../src/base/options/nearest.js'
 import * as skein from '../../src/node/index.js'
+import { memoryNetwork, type TestCluster, testCluster } from '../../src/node/subpaths/testing.js'
 import { openManagement } from '../../src/operate/management/index.js'
 import { collectCluster } from '../../src/operate/metrics/index.js'
 import { meterCluster, traceClusters } from '../../src/operate/otel/index.js'
-import { intendedName } from '../../src/base/options/nearest.js'
 import { diskSnapshots, objectSnapshots, redisSnapshots } from '../../src/services/snapshots/index.js'
-import { memoryNetwork, type TestCluster, testCluster } from '../../src/node/subpaths/testing.js'
 
 let cluster: TestCluster<2>
 let a: skein.Cluster

@@ -1,14 +1,16 @@
 /** Helpers for real nodes in one process: fast timings and cleanup. */
+
+import { type Address, formatAddress } from '../../src/base/address.js'
+import type { Logger } from '../../src/base/options/types.js'
+import { RealClock } from '../../src/base/time/virtual-clock.js'
 import type { ShellEventType } from '../../src/cluster/events/events.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import type { MemberOptions } from '../../src/cluster/options/member-options.js'
-import { type Address, formatAddress } from '../../src/base/address.js'
 import type { ClusterState } from '../../src/membership/model/model.js'
-import type { Logger, TransportFactory } from '../../src/base/options/types.js'
-import { RealClock } from '../../src/base/time/virtual-clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import { nativeAvailable } from '../../src/transport/native/load.js'
+import type { TransportFactory } from '../../src/transport/transport.js'
 import { waitFor } from '../support/wait.js'
 
 /** Ten heartbeats per second, for fast failure detection. */

@@ -1,12 +1,12 @@
 /** The public API of `testCluster`: time, faults, restarts and closing. */
 import { setTimeout as realSleep } from 'node:timers/promises'
 import { afterEach, describe, expect, it, vi } from 'vitest'
-import { type Cluster, manual, text } from '../../src/node/index.js'
-import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
-import { type TestCluster, testCluster } from '../../src/node/subpaths/testing.js'
-import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
 import { Deferred } from '../../src/base/time/deferred.js'
 import { VirtualClock } from '../../src/base/time/virtual-clock.js'
+import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
+import { type Cluster, manual, text } from '../../src/node/index.js'
+import { type TestCluster, testCluster } from '../../src/node/subpaths/testing.js'
+import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
 
 const idsOf = (node: Cluster) => node.state.members.map(({ nodeId, status }) => `${nodeId} ${status}`).sort()
 const unreachableOf = (node: Cluster) => node.state.unreachable.length

@@ -1,12 +1,12 @@
 /** What a node reports without a logger, and how its log summarises repeats. */
 import { expect, it, onTestFinished, vi } from 'vitest'
+import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { EventHub } from '../../src/cluster/events/hub.js'
 import { joinAsMember } from '../../src/cluster/join-as-member.js'
 import type { MemberOptions } from '../../src/cluster/options/member-options.js'
 import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
 import { testNetwork } from '../../src/node/test-cluster/test-network.js'
 import { TestTime } from '../../src/node/test-cluster/test-time.js'
-import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { sourcesOn } from '../support/test-cluster.js'
 import { recordingLogger } from './support.js'
 

@@ -3,7 +3,6 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { CORE_LIMITS } from '../../src/membership/model/limits.js'
 import { notesOf } from '../../src/discovery/endpoint-notes.js'
 import {
   type KubernetesDiscoveryOptions,
@@ -11,6 +10,7 @@ import {
   kubernetesSite,
 } from '../../src/discovery/index.js'
 import { DISCOVERY_LIMITS } from '../../src/discovery/limits.js'
+import { CORE_LIMITS } from '../../src/membership/model/limits.js'
 import { Authority } from '../transport/tls-certificates.js'
 import { HAS_IPV6, KubernetesApi, NAMESPACE } from './kubernetes-api.js'
 

@@ -1,7 +1,7 @@
 import { describe, expect, it, vi } from 'vitest'
+import { NO_UID } from '../../src/base/address.js'
 import { keepReferee } from '../../src/membership/downing/strategies/keep-referee.js'
 import { Machine } from '../../src/membership/machine.js'
-import { NO_UID } from '../../src/base/address.js'
 import type { Input } from '../../src/membership/model/machine-io.js'
 import type { Message } from '../../src/membership/model/messages.js'
 import type { Delta, MemberEntry } from '../../src/membership/model/model.js'

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { makeUid } from '../../src/base/address.js'
 import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { manual } from '../../src/membership/downing/strategies/manual.js'
-import { makeUid } from '../../src/base/address.js'
 import { TestMachines, type TestNode } from './machines.js'
 
 describe('membership machine', () => {

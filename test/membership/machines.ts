@@ -3,13 +3,13 @@
  * in order after 1 ms, and the test acts as the failure detector. The simulator tests whole nodes.
  */
 
+import { makeUid, sameAddress, type Uid, type UniqueAddress } from '../../src/base/address.js'
+import { createRandom } from '../../src/base/time/random.js'
 import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { Machine } from '../../src/membership/machine.js'
-import { makeUid, sameAddress, type Uid, type UniqueAddress } from '../../src/base/address.js'
 import type { Effect, Input } from '../../src/membership/model/machine-io.js'
 import type { ClusterEvent, Member } from '../../src/membership/model/model.js'
 import { MACHINE_DEFAULTS, type MachineSettings } from '../../src/membership/model/settings.js'
-import { createRandom } from '../../src/base/time/random.js'
 
 export interface TestNode {
   readonly self: UniqueAddress

@@ -3,8 +3,6 @@
  * their uids and their addresses.
  */
 
-import { Context } from '../../src/membership/context/context.js'
-import { memberView } from '../../src/membership/context/member-view.js'
 import {
   type Address,
   makeUid,
@@ -13,6 +11,8 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../../src/base/address.js'
+import { Context } from '../../src/membership/context/context.js'
+import { memberView } from '../../src/membership/context/member-view.js'
 import type { Effect } from '../../src/membership/model/machine-io.js'
 import type { Message } from '../../src/membership/model/messages.js'
 import type {

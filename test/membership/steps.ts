@@ -1,9 +1,10 @@
 /** A scene with the components that take the leader's steps, in which every member has announced quorum steps. */
+
+import type { Uid } from '../../src/base/address.js'
 import { EpochAcks } from '../../src/membership/convergence/epoch-acks.js'
 import { Epochs } from '../../src/membership/convergence/epochs.js'
 import { LeaderActions } from '../../src/membership/convergence/leader-actions.js'
 import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
-import type { Uid } from '../../src/base/address.js'
 import type { MemberEntry } from '../../src/membership/model/model.js'
 import { numberOf, Scene, type Setup, uid } from './scene.js'
 

@@ -1,8 +1,8 @@
 /** The ranges and derived defaults of the messaging options. */
 
 import { describe, expect, it } from 'vitest'
-import { readMessaging } from '../../src/messaging/check-options.js'
 import { namesOf, Reader } from '../../src/base/options/reader.js'
+import { readMessaging } from '../../src/messaging/check-options.js'
 import { OPTIONS } from './endpoint-world.js'
 
 const GIB = 2 ** 30

@@ -1,5 +1,7 @@
 /** Messaging endpoints on simulated nodes, see `LaneWorld`. */
 
+import type { Logger } from '../../src/base/options/types.js'
+import type { EventLoop } from '../../src/base/time/clock.js'
 import type { Member } from '../../src/membership/model/model.js'
 import type { TopicTable } from '../../src/messaging/dispatch/topics.js'
 import { MessagingEndpoint, type MessagingEvent } from '../../src/messaging/endpoint.js'
@@ -9,8 +11,6 @@ import type { ResolvedMessagingOptions } from '../../src/messaging/options.js'
 import type { PeerLink } from '../../src/messaging/peers/peer-link.js'
 import { RelayedPeers } from '../../src/messaging/relay/relayed-peers.js'
 import { RouteLog } from '../../src/messaging/relay/route-log.js'
-import type { Logger } from '../../src/base/options/types.js'
-import type { EventLoop } from '../../src/base/time/clock.js'
 import type { OutboxBudget } from '../../src/transport/data/outbox-budget.js'
 import type { FakeNode, LaneWorld } from '../transport/data/lane-world.js'
 

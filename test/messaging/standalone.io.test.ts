@@ -2,11 +2,11 @@
 
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { formatAddress } from '../../src/base/address.js'
+import { systemClock } from '../../src/base/time/clock.js'
 import type { MessageTransport, MessageTransportEvent } from '../../src/messaging/message-transport.js'
 import { copyBytes } from '../../src/messaging/messaging.js'
 import { requestChannel } from '../../src/messaging/requests/request-tracing.js'
 import { createTransport } from '../../src/node/create-transport.js'
-import { systemClock } from '../../src/base/time/clock.js'
 import { MemoryNetwork } from '../../src/transport/memory/memory-network.js'
 import type { TransportOptions } from '../../src/transport/transport.js'
 import { nextUncaught } from '../cluster/support.js'

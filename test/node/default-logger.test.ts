@@ -1,7 +1,7 @@
 /** Without a logger, mistakes cause one process warning each, and graceful operations cause none. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { type Cluster, createTransport, type Sharded } from '../../src/node/index.js'
 import { DefaultLogger, needsAction } from '../../src/base/options/default-logger.js'
+import { type Cluster, createTransport, type Sharded } from '../../src/node/index.js'
 import { silent } from '../../src/transport/network-options.js'
 import { testCluster } from '../support/test-cluster.js'
 

@@ -2,6 +2,7 @@
 
 import { inspect } from 'node:util'
 import { afterAll, beforeAll, expect, it } from 'vitest'
+import { Deferred } from '../../src/base/time/deferred.js'
 import {
   type Cluster,
   connectCluster,
@@ -16,7 +17,6 @@ import {
   withCodec,
 } from '../../src/node/index.js'
 import { serveManagement } from '../../src/operate/management/index.js'
-import { Deferred } from '../../src/base/time/deferred.js'
 import { folderForFile } from '../support/folders.js'
 import { waitFor } from '../support/wait.js'
 

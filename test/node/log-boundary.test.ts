@@ -1,8 +1,8 @@
 /** An error reaches a logger only as `err`, and text from users stays one bounded line. */
 import { inspect } from 'node:util'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import type { Logger } from '../../src/node/index.js'
 import { logLine } from '../../src/base/options/log-boundary.js'
+import type { Logger } from '../../src/node/index.js'
 import { testCluster } from '../support/test-cluster.js'
 
 const FORGED = 'kiwi\n    at forged\r\u001b[2J\u2028\u202e'

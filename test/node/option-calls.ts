@@ -1,15 +1,16 @@
 /** Every public call that takes options, by the name of its declaration. */
-import * as arbiters from '../../src/integrations/arbiters/index.js'
+
 import * as discovery from '../../src/discovery/index.js'
+import * as arbiters from '../../src/integrations/arbiters/index.js'
 import { SkeinTransporter } from '../../src/integrations/frameworks/moleculer/index.js'
 import { SkeinClient, SkeinServer } from '../../src/integrations/frameworks/nestjs/index.js'
 import { createAdapter } from '../../src/integrations/frameworks/socket-io/index.js'
 import * as skein from '../../src/node/index.js'
+import { memoryNetwork, type TestCluster, testCluster } from '../../src/node/subpaths/testing.js'
 import { openManagement, serveManagement } from '../../src/operate/management/index.js'
 import { collectCluster } from '../../src/operate/metrics/index.js'
 import { meterCluster, traceClusters } from '../../src/operate/otel/index.js'
 import { diskSnapshots, objectSnapshots, redisSnapshots } from '../../src/services/snapshots/index.js'
-import { memoryNetwork, type TestCluster, testCluster } from '../../src/node/subpaths/testing.js'
 
 /** The objects whose methods are called. */
 export interface Subjects {

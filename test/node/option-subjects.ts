@@ -1,7 +1,7 @@
 /** Starts and stops the objects whose methods `option-calls.ts` calls. */
 import { connectWithEnvironment } from '../../src/node/client/connect-cluster.js'
-import type * as skein from '../../src/node/index.js'
 import { startTransport } from '../../src/node/create-transport.js'
+import type * as skein from '../../src/node/index.js'
 import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
 import { sourcesOn, testCluster } from '../support/test-cluster.js'
 import type { Subjects } from './option-calls.js'

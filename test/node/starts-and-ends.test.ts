@@ -1,5 +1,7 @@
 /** Nothing is lost when a member, a client or a transport starts or ends. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { DefaultLogger } from '../../src/base/options/default-logger.js'
+import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { connectWithEnvironment } from '../../src/node/client/connect-cluster.js'
 import {
   type Cluster,
@@ -8,9 +10,7 @@ import {
   type MessageTransport,
   message,
 } from '../../src/node/index.js'
-import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { joinWithDependencies } from '../../src/node/join-cluster.js'
-import { DefaultLogger } from '../../src/base/options/default-logger.js'
 import type { TestCluster } from '../../src/node/subpaths/testing.js'
 import { addressOf, World, work } from '../messaging/instances/world.js'
 import { codeOf } from '../support/errors.js'

@@ -1,8 +1,8 @@
 /** The work that a change causes in a large cluster, and the detection times when nodes of its tree fail. */
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { type WorkPerNode, workBetween, workPerNode } from '../../src/lab/report/work-per-node.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
 
 const SIZE = 64
 

@@ -1,10 +1,10 @@
 import { describe, expect, it } from 'vitest'
-import { MACHINE_DEFAULTS } from '../../src/membership/model/settings.js'
-import { stepRulesOf } from '../../src/membership/quorum/step-rules.js'
 import { PLAN_LIMITS, type Plan } from '../../src/lab/sim/plan/plan.js'
 import { BadPlan, readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { PLAN_DEFAULTS, SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
+import { MACHINE_DEFAULTS } from '../../src/membership/model/settings.js'
+import { stepRulesOf } from '../../src/membership/quorum/step-rules.js'
 
 const NAMED = Object.entries(SCENARIOS).filter(([name]) => name !== 'swarm')
 

@@ -2,9 +2,9 @@
  * A partition of a large cluster affects all nodes at once. Its cost must be bounded, and its events correct.
  */
 import { describe, expect, it } from 'vitest'
+import { type SimNode, Simulation, type SimulationOptions } from '../../src/lab/sim/simulation.js'
 import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { manual } from '../../src/membership/downing/strategies/manual.js'
-import { type SimNode, Simulation, type SimulationOptions } from '../../src/lab/sim/simulation.js'
 import { SharedLoops } from './shared-loops.js'
 
 const SIZE = 64

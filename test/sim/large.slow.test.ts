@@ -1,7 +1,7 @@
 /** The mechanisms that keep the cost of a change per node constant in large clusters. */
 import { describe, expect, it, vi } from 'vitest'
-import { SIZE_THRESHOLDS } from '../../src/membership/model/size-thresholds.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
+import { SIZE_THRESHOLDS } from '../../src/membership/model/size-thresholds.js'
 
 const SIZE = SIZE_THRESHOLDS.largeFromMembers + 8
 

@@ -1,10 +1,10 @@
 /** Random faults with mixed steps, beside gateways, under churn, and in the code of large clusters. */
 import { expect, it, vi } from 'vitest'
-import { Context } from '../../src/membership/context/context.js'
 import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { SimulatedMember } from '../../src/lab/sim/services/member.js'
+import { Context } from '../../src/membership/context/context.js'
 import { BroadcastQueue } from '../../src/services/directory/broadcast-queue.js'
 
 const runOf = (plan: object) => new Run(readPlan(JSON.stringify({ seed: 1, ...plan })))

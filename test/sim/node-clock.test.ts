@@ -1,6 +1,6 @@
 import { beforeEach, describe, expect, it } from 'vitest'
-import { NodeClock } from '../../src/lab/sim/node-clock.js'
 import { VirtualClock } from '../../src/base/time/virtual-clock.js'
+import { NodeClock } from '../../src/lab/sim/node-clock.js'
 
 describe("a node's clock", () => {
   let truth: VirtualClock

@@ -1,8 +1,8 @@
 /** A partition produces one `unreachable` event, however many members it affects. */
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../src/membership/downing/strategies/manual.js'
 import type { SimNode } from '../../src/lab/sim/simulation.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
+import { manual } from '../../src/membership/downing/strategies/manual.js'
 import { ENGINES } from './engines.js'
 
 const SIZE = 24

@@ -1,7 +1,7 @@
 /** A cluster that has outlived its seeds can still be found. */
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 
 it('a seed that comes back finds the cluster, though no seed is in it any more', () => {
   const sim = new Simulation({ seed: 39, downing: keepMajority({ stableAfterMs: 3000 }) })

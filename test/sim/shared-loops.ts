@@ -2,10 +2,11 @@
  * Simulates CPU starvation: many nodes take turns on a few event loops, and each receives its pending inputs
  * as one batch. Heartbeats continue, as on the control thread of a live process.
  */
-import type { Machine } from '../../src/membership/machine.js'
-import type { Input } from '../../src/membership/model/machine-io.js'
+
 import type { SimNode } from '../../src/lab/sim/sim-node.js'
 import type { Simulation } from '../../src/lab/sim/simulation.js'
+import type { Machine } from '../../src/membership/machine.js'
+import type { Input } from '../../src/membership/model/machine-io.js'
 
 /** The cost of any other input, relative to a message. */
 const SMALL_SHARE = 0.1

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { manual } from '../../src/membership/downing/strategies/manual.js'
-import { type SimNode, Simulation } from '../../src/lab/sim/simulation.js'
 
 const names = (node: SimNode): string => node.state.members.map((m) => m.nodeId).join(' ')
 const count = (nodes: readonly SimNode[], type: Parameters<SimNode['eventsOf']>[0]): number =>

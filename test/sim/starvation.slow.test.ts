@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { Simulation } from '../../src/lab/sim/simulation.js'
+import { keepMajority } from '../../src/membership/downing/strategies/keep-majority.js'
 import { SharedLoops } from './shared-loops.js'
 
 it('sixty CPU-starved nodes form a cluster and converge', () => {

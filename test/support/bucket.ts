@@ -1,9 +1,9 @@
 /** An object store in memory, which partitions do not affect. A crashed writer cannot change it. */
 
+import { refuseCrashed, type Writer } from '../../src/node/test-cluster/memory-storage.js'
 import { objectSnapshots } from '../../src/services/snapshots/object/object-snapshots.js'
 import type { ObjectStore, StoredObject } from '../../src/services/snapshots/object/object-store.js'
 import type { SnapshotStore } from '../../src/services/snapshots/snapshot-store.js'
-import { refuseCrashed, type Writer } from '../../src/node/test-cluster/memory-storage.js'
 
 export class BucketInMemory {
   readonly #objects = new Map<string, StoredObject>()

@@ -1,7 +1,8 @@
 /** Clusters in virtual time that repeat exactly. */
+
+import { createRandom } from '../../src/base/time/random.js'
 import { type NodeSources, seededSources } from '../../src/cluster/lifecycle/sources.js'
 import { testCluster as startCluster, type TestClusterOptions } from '../../src/node/subpaths/testing.js'
-import { createRandom } from '../../src/base/time/random.js'
 import { TEST_SEED } from './seed.js'
 
 export const START_DATE_MS = Date.UTC(2026, 0)

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { phiAkkaInverse } from '../../src/transport/detectors/phi-akka.js'
 import { MESSAGE_BYTES_MAX } from '../../src/transport/control/engine.js'
+import { phiAkkaInverse } from '../../src/transport/detectors/phi-akka.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../../src/transport/limits.js'
 import { encodeHeartbeat, encodeWatch, FrameKind } from '../../src/wire/frame.js'
 import { OWN_UID, PEER_ADDRESS, PEER_UID, PlaneRig } from './plane-rig.js'

@@ -1,9 +1,10 @@
 // Checks how often the 95% confidence bounds of the false-positive rate contain the true rate, on synthetic
 // recordings.
-import { detectorNamed } from '../../../dist/lab/detectors/catalogue.js'
+
+import { createRandom } from '../../../dist/base/time/random.js'
 import { prepareTrace } from '../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { sweep } from '../../../dist/lab/accuracy/replay/sweep.js'
-import { createRandom } from '../../../dist/base/time/random.js'
+import { detectorNamed } from '../../../dist/lab/detectors/catalogue.js'
 import { readFlags } from '../../lib/flags.mjs'
 
 const INTERVAL_MS = 10_000

@@ -1,6 +1,7 @@
 // Checks how often the ranking finds a difference between detectors that are known to be equal, and how often
 // it finds a known one. Each pair replays every case of the quick benchmark, once per seed.
-import { detectorNamed } from '../../../dist/lab/detectors/catalogue.js'
+
+import { createRandom } from '../../../dist/base/time/random.js'
 import { linksOf } from '../../../dist/lab/accuracy/replay/engine.js'
 import { withEqualTimes } from '../../../dist/lab/accuracy/replay/equal-times.js'
 import { prepareTrace } from '../../../dist/lab/accuracy/replay/prepared-trace.js'
@@ -8,7 +9,7 @@ import { REPLAY_SCENARIOS } from '../../../dist/lab/accuracy/replay/scenarios.js
 import { sweep } from '../../../dist/lab/accuracy/replay/sweep.js'
 import { panelsOf } from '../../../dist/lab/accuracy/summary/panel.js'
 import { standingsOf } from '../../../dist/lab/accuracy/summary/standing.js'
-import { createRandom } from '../../../dist/base/time/random.js'
+import { detectorNamed } from '../../../dist/lab/detectors/catalogue.js'
 import { readFlags } from '../../lib/flags.mjs'
 
 const { seeds } = readFlags(process.argv.slice(2), { seeds: { type: 'string', default: '10' } })

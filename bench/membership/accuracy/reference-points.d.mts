@@ -1,8 +1,9 @@
 /** The types of `reference-points.mjs`, which a test imports. */
-import type { DetectorEntry } from '../../../src/lab/detectors/catalogue.js'
+
 import type { PreparedTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import type { Quality } from '../../../src/lab/accuracy/replay/quality.js'
 import type { LinkPlan } from '../../../src/lab/accuracy/trace/synthesise.js'
+import type { DetectorEntry } from '../../../src/lab/detectors/catalogue.js'
 
 interface Point {
   readonly detector: string

@@ -4,13 +4,14 @@
  * Three parameters of that program are unknown, and were fitted to its `phi-normal` results on `wide`: the
  * jitter (sigma 0.6), the size of delay spikes (Pareto from 8 ms, shape 1.5) and their frequency (1 in 1000).
  */
-import { detectorNamed } from '../../../dist/lab/detectors/catalogue.js'
+
+import { createRandom } from '../../../dist/base/time/random.js'
 import { prepareTrace } from '../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { qualityOf } from '../../../dist/lab/accuracy/replay/sweep.js'
 import { driftingLognormal, lognormal, pareto } from '../../../dist/lab/accuracy/trace/distributions.js'
 import { heavyBurstLoss, independentLoss } from '../../../dist/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../dist/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../dist/base/time/random.js'
+import { detectorNamed } from '../../../dist/lab/detectors/catalogue.js'
 
 const DAY_MS = 86_400_000
 

@@ -1,12 +1,13 @@
 // Measures how many heartbeats per second one core replays, for each detector at its default threshold and
 // for the native detector.
-import { DETECTORS } from '../../../dist/lab/detectors/catalogue.js'
+
+import { createRandom } from '../../../dist/base/time/random.js'
 import { acceptedBeats } from '../../../dist/lab/accuracy/replay/beats.js'
 import { freshnessPoints } from '../../../dist/lab/accuracy/replay/freshness.js'
 import { nativeDetector } from '../../../dist/lab/accuracy/replay/native-replay.js'
 import { addQuality, Quality } from '../../../dist/lab/accuracy/replay/quality.js'
 import { synthesise } from '../../../dist/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../dist/base/time/random.js'
+import { DETECTORS } from '../../../dist/lab/detectors/catalogue.js'
 import { readFlags } from '../../lib/flags.mjs'
 import { REFERENCE_CURVES } from './reference-points.mjs'
 

@@ -3,8 +3,9 @@
 //
 // --cuts instead partitions 1%, 10% and 50% of the nodes, with --seeds seeds each. Exactly one side must
 // survive, and the majority must not be downed.
-import { keepMajority } from '../../../dist/membership/downing/strategies/keep-majority.js'
+
 import { Simulation } from '../../../dist/lab/sim/simulation.js'
+import { keepMajority } from '../../../dist/membership/downing/strategies/keep-majority.js'
 import { MemoryStream } from '../../../dist/transport/memory/memory-stream.js'
 import { readFlags } from '../../lib/flags.mjs'
 import { describeMachine } from '../../lib/machine.mjs'

@@ -1,8 +1,8 @@
 // Measures the CPU time per virtual second, and the memory, of an idle simulated cluster. --links runs only
 // control links, without membership: each node monitors ten others.
 import { makeUid } from '../../../dist/base/address.js'
-import { Simulation } from '../../../dist/lab/sim/simulation.js'
 import { VirtualClock } from '../../../dist/base/time/virtual-clock.js'
+import { Simulation } from '../../../dist/lab/sim/simulation.js'
 import { DIAL_DEFAULTS, HEARTBEAT_DEFAULTS } from '../../../dist/transport/defaults.js'
 import { MemoryNetwork } from '../../../dist/transport/memory/memory-network.js'
 import { readFlags } from '../../lib/flags.mjs'

@@ -1,8 +1,8 @@
 // Measures `requestAll` to 1,000 members, shortly after ten of them were killed.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { joinAsMember } from '../../../dist/cluster/join-as-member.js'
-import { manual, text } from '../../../dist/node/index.js'
 import { Places } from '../../../dist/lab/load/places.js'
+import { manual, text } from '../../../dist/node/index.js'
 import { number, readFlags } from '../../lib/flags.mjs'
 import { startRemote } from '../../lib/launch.mjs'
 import { median } from '../../lib/statistics.mjs'

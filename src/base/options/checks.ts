@@ -4,8 +4,7 @@
  */
 
 import { isIP } from 'node:net'
-import { type Address, addressKey, normalHost, parseAddress } from '../address.js'
-import { TRANSPORT_LIMITS } from '../../transport/limits.js'
+import { type Address, addressKey, HOST_BYTES_MAX, normalHost, parseAddress } from '../address.js'
 import { DefaultLogger } from './default-logger.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import { BoundaryLogger } from './log-boundary.js'
@@ -148,7 +147,7 @@ const HOST_NAME = /^[A-Za-z0-9_](?:[A-Za-z0-9_.-]*[A-Za-z0-9_.])?$/
 
 /** A name that ends in a numeric label is a mistyped IPv4 literal: resolvers disagree on what it means. */
 function isHost(host: string): boolean {
-  if (Buffer.byteLength(host) > TRANSPORT_LIMITS.hostBytesMax) return false
+  if (Buffer.byteLength(host) > HOST_BYTES_MAX) return false
   if (isIP(host) !== 0) return true
   return HOST_NAME.test(host) && !/(?:^|\.)[0-9]+\.?$/.test(host)
 }

@@ -1,6 +1,5 @@
 /** Types shared by the options of nodes, clients and servers. */
 import type { Address } from '../address.js'
-import type { Transport, TransportOptions } from '../../transport/transport.js'
 
 /**
  * A structured logger, compatible with `pino`. `facts` contains `cluster`, `nodeId`, `uid` and the `event`.
@@ -12,9 +11,6 @@ export interface Logger {
   warn(facts: object, message: string): void
   error(facts: object, message: string): void
 }
-
-/** Creates a custom implementation of `Transport`. */
-export type TransportFactory = (options: TransportOptions) => Transport
 
 /** A shared secret, or a list of up to four. `false` admits peers that have no secret. */
 export type SecretOption = string | Uint8Array | false | readonly (string | Uint8Array | false)[]

@@ -1,10 +1,10 @@
 /** Converts between the JSON of `skein call` and the bytes of a message. */
 import { isUtf8 } from 'node:buffer'
 import { errorText } from '../../base/errors.js'
-import { isBeyondJson, VALUE_CODEC } from '../../messaging/codecs/value.js'
-import { STRUCTURED_CODEC } from '../../messaging/values/structured.js'
 import { jsonSizeFault } from '../../base/options/json-text.js'
 import { printable } from '../../base/options/printable.js'
+import { isBeyondJson, VALUE_CODEC } from '../../messaging/codecs/value.js'
+import { STRUCTURED_CODEC } from '../../messaging/values/structured.js'
 import { wrongUsage } from '../operate/operator-error.js'
 
 export const ENCODINGS = ['json', 'structured', 'text', 'base64'] as const

@@ -1,9 +1,10 @@
 /** Reads the values and headers of `skein call`. */
-import { MESSAGING_LIMITS } from '../../messaging/limits.js'
-import { LineReader } from '../../operate/control-socket/line-reader.js'
+
 import { jsonSizeFault } from '../../base/options/json-text.js'
 import { BadText, decodeText, readTextFile } from '../../base/options/text-file.js'
 import { readAtMost } from '../../base/platform/read-at-most.js'
+import { MESSAGING_LIMITS } from '../../messaging/limits.js'
+import { LineReader } from '../../operate/control-socket/line-reader.js'
 import { wrongUsage } from '../operate/operator-error.js'
 import { bytesOf, type Encoding } from './encodings.js'
 

@@ -1,7 +1,7 @@
 /** Reports why `skein call` has failed, and chooses its exit code. */
 import { isSkeinError, type SkeinError } from '../../base/errors.js'
-import { declaredCodeReceived } from '../../messaging/remote-error.js'
 import { printable } from '../../base/options/printable.js'
+import { declaredCodeReceived } from '../../messaging/remote-error.js'
 import { EXIT, type ExitName } from '../exit.js'
 import { OperatorError } from '../operate/operator-error.js'
 

@@ -3,8 +3,10 @@
  * timelines. A member's short id serves as its nodeId and uid, so results use the names from the file.
  */
 
-import { DOWNING_NAMES, strategyOf } from '../../membership/downing/by-name.js'
 import { type Address, compareAddress, formatAddress, type Uid } from '../../base/address.js'
+import { address, type Check, flag, integer, text } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { DOWNING_NAMES, strategyOf } from '../../membership/downing/by-name.js'
 import type {
   DowningStrategy,
   ObservedAccusation,
@@ -12,8 +14,6 @@ import type {
 } from '../../membership/model/downing-strategy.js'
 import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { type MemberStatus, ROW_STATUSES } from '../../membership/model/model.js'
-import { address, type Check, flag, integer, text } from '../../base/options/checks.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { typoCheck } from './typo-check.js'
 
 /** A member as the file describes it. Its reachability is derived later. */

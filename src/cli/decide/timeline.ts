@@ -1,4 +1,6 @@
 /** Replays a timeline of events through the real downing timers, and reports whom they down. */
+
+import { type Check, integer } from '../../base/options/checks.js'
 import { decide, decideDownAll } from '../../membership/downing/decide.js'
 import { countingRule } from '../../membership/downing/side-quorum.js'
 import { type Due, StableAfterTimer } from '../../membership/downing/stable-after.js'
@@ -7,7 +9,6 @@ import type { Observation, ObservedAccusation } from '../../membership/model/dow
 import type { MemberStatus } from '../../membership/model/model.js'
 import { sparesQuorum, stepRulesOf } from '../../membership/quorum/step-rules.js'
 import { counts, isDownable, mayDecide } from '../../membership/state/member-status.js'
-import { type Check, integer } from '../../base/options/checks.js'
 import { type Answer, answerOf } from './answer.js'
 import { decideQuarantine } from './moment.js'
 import {

@@ -1,11 +1,11 @@
 /** The file of `skein entities export`: one JSON object per line. */
 import { createReadStream } from 'node:fs'
-import { checkStoredEntity, type StoredEntity } from '../../cluster/entity-operator.js'
 import { errorText } from '../../base/errors.js'
-import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
-import { LineReader } from '../../operate/control-socket/line-reader.js'
 import { inexactNumberIn, jsonSizeFault } from '../../base/options/json-text.js'
 import { decodeText } from '../../base/options/text-file.js'
+import { checkStoredEntity, type StoredEntity } from '../../cluster/entity-operator.js'
+import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
+import { LineReader } from '../../operate/control-socket/line-reader.js'
 import { OPERATOR_LIMITS } from '../../services/units/operator/limits.js'
 import { wrongUsage } from './operator-error.js'
 

@@ -1,11 +1,11 @@
 /** Sends requests to a management server, and converts failures to actionable errors. */
 import http, { type IncomingMessage } from 'node:http'
 import https from 'node:https'
+import { readBytes } from '../../base/options/text-file.js'
+import { readAtMost } from '../../base/platform/read-at-most.js'
 import { CERTIFICATE_FILE_BYTES_MAX } from '../../node/settings/certificate-files.js'
 import { printable } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
-import { readBytes } from '../../base/options/text-file.js'
-import { readAtMost } from '../../base/platform/read-at-most.js'
 import { BadTlsOption } from '../../transport/bad-tls-option.js'
 import { checkAuthorities } from '../../transport/tls-options.js'
 import { NOT_JOINED, NoAgent, OperatorError, wrongUsage } from './operator-error.js'

@@ -1,9 +1,10 @@
 /** Resolves a member name from the command line. */
-import { findMember, MEMBERS_LISTED_MAX } from '../../cluster/messaging/member-lookup.js'
+
 import { formatAddress } from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
 import { isSkeinError } from '../../base/errors.js'
 import { nearest } from '../../base/options/nearest.js'
+import { findMember, MEMBERS_LISTED_MAX } from '../../cluster/messaging/member-lookup.js'
+import type { Member } from '../../membership/model/model.js'
 import { OperatorError } from './operator-error.js'
 
 /** Accepts a nodeId, address or uid. In a large cluster, the error suggests the closest name. */

@@ -1,7 +1,8 @@
 /** Samples heartbeat delays, retunes heartbeats to meet the `detection` targets, and reports the result. */
+
+import type { ShellClock } from '../../base/time/clock.js'
 import type { ClusterEvent } from '../../membership/model/model.js'
 import { type DetectionSetting, STRETCH_MAX } from '../../transport/detectors/quality/configurator.js'
-import type { ShellClock } from '../../base/time/clock.js'
 import type { HeartbeatOptions, PeerStatus, Transport } from '../../transport/transport.js'
 import type { ShellEvent } from '../events/events.js'
 import { beatBytes } from './cost.js'

@@ -1,6 +1,7 @@
 /** The error for `detection` targets that cannot be met. */
-import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
+
 import { brandClass, SkeinError } from '../../base/errors.js'
+import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
 import { remedyText, targetsText } from '../text/targets.js'
 
 /** `ERR_SKEIN_DETECTION_INFEASIBLE`: even a perfect network cannot meet the targets. Nothing was started. */

@@ -1,5 +1,11 @@
 /** Validates the `detection` option, and derives the initial heartbeat settings from its targets. */
+
+import { integer, real } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import type { Reader } from '../../base/options/reader.js'
+import type { OptionOrigin } from '../../base/options/types.js'
 import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
+import { HEARTBEAT_DEFAULTS } from '../../transport/defaults.js'
 import { phiAkkaInverse } from '../../transport/detectors/phi-akka.js'
 import {
   boundedSettingFor,
@@ -13,11 +19,6 @@ import {
   type Terms,
 } from '../../transport/detectors/quality/configurator.js'
 import type { VerdictPolicy } from '../../transport/detectors/quality/verdict.js'
-import { integer, real } from '../../base/options/checks.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import type { Reader } from '../../base/options/reader.js'
-import type { OptionOrigin } from '../../base/options/types.js'
-import { HEARTBEAT_DEFAULTS } from '../../transport/defaults.js'
 import type { HeartbeatOptions } from '../../transport/transport.js'
 import { beatBytes } from './cost.js'
 import { DetectionInfeasibleError } from './infeasible.js'

@@ -1,9 +1,10 @@
 /** The certificates of a member, a client or a transport: their monitor, and `setTls`. */
-import type { MessagingEndpoint } from '../../messaging/endpoint.js'
+
 import { needsAction } from '../../base/options/default-logger.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { plainTls } from '../../transport/network-options.js'
 import type { Logger } from '../../base/options/types.js'
+import type { MessagingEndpoint } from '../../messaging/endpoint.js'
+import { plainTls } from '../../transport/network-options.js'
 import { requireTls } from '../../transport/option-checks.js'
 import type { CertificateOptions, TlsOptions, Transport } from '../../transport/transport.js'
 import { CertificateMonitor, type CertificateOwner } from './certificate-monitor.js'

@@ -2,8 +2,8 @@
 
 import type { Address, Uid, UniqueAddress } from '../../base/address.js'
 import type { ClusterEvent, ClusterState, Member, TerminationReason } from '../../membership/model/model.js'
-import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
 import type { MessagingEvent } from '../../messaging/endpoint.js'
+import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
 import type {
   BadInputReason,
   CertificateFault,

@@ -1,12 +1,12 @@
 /** Reports the conditions that need an operator through `process.emitWarning`, for nodes without a logger. */
 
+import type { DefaultLogger } from '../../base/options/default-logger.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import type { ClusterState } from '../../membership/model/model.js'
 import { isAnswered } from '../../messaging/answered-failures.js'
 import { warnOfDeadLetter } from '../../messaging/dead-letter-warnings.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { type ExceptionWarnings, handlerText } from '../../messaging/exception-warnings.js'
-import type { DefaultLogger } from '../../base/options/default-logger.js'
-import type { ShellClock } from '../../base/time/clock.js'
 import { eventText } from '../text/events.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events.js'
 import { type EventHub, internal } from './hub.js'

@@ -3,12 +3,12 @@
  * reported as answers, because the machine waits for one.
  */
 
-import { LEASE_ANSWER_MS } from '../../membership/downing/timing.js'
 import { isStrayPromise } from '../../base/boolean-result.js'
-import type { LeaseAnswer } from '../../membership/model/machine-io.js'
 import { errorText } from '../../base/errors.js'
 import { requireAnswer } from '../../base/options/predicate.js'
 import type { ShellClock } from '../../base/time/clock.js'
+import { LEASE_ANSWER_MS } from '../../membership/downing/timing.js'
+import type { LeaseAnswer } from '../../membership/model/machine-io.js'
 import type { Lease } from './lease.js'
 
 /** Refuses every request. Used if the strategy has no lease. */

@@ -5,8 +5,9 @@
  * The machine is never re-entered: an input that arrives while effects are applied waits for the next step.
  */
 
-import type { FormationTracker } from '../../membership/founding/formation-facts.js'
 import { type Address, parseAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import type { FormationTracker } from '../../membership/founding/formation-facts.js'
 import type { Observation } from '../../membership/model/downing-strategy.js'
 import type { Effect, Input, NextIncarnation } from '../../membership/model/machine-io.js'
 import type { Message } from '../../membership/model/messages.js'
@@ -27,7 +28,6 @@ import type { ClusterFacts } from '../../membership/view/explain.js'
 import type { StayingVoters } from '../../membership/view/staying-voters.js'
 import type { Troubles } from '../../membership/view/troubles.js'
 import type { WorkCounts } from '../../membership/work-counts.js'
-import type { ShellClock } from '../../base/time/clock.js'
 import type { Transport, TransportEvent } from '../../transport/transport.js'
 import { forgetEntriesOf } from '../../wire/entry-cache.js'
 import { RUNTIME_LIMITS } from '../limits.js'

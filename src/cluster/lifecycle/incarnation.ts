@@ -5,9 +5,17 @@
  */
 
 import type { Address, UniqueAddress } from '../../base/address.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import { Deferred } from '../../base/time/deferred.js'
+import { throwLater } from '../../base/time/unfaked.js'
 import type { NextIncarnation } from '../../membership/model/machine-io.js'
 import type { Message } from '../../membership/model/messages.js'
-import type { ClusterEvent, ClusterState, Discovered, TerminationReason } from '../../membership/model/model.js'
+import type {
+  ClusterEvent,
+  ClusterState,
+  Discovered,
+  TerminationReason,
+} from '../../membership/model/model.js'
 import { isThenable } from '../../messaging/bytes.js'
 import type { TopicTable } from '../../messaging/dispatch/topics.js'
 import type { MessagingEvent } from '../../messaging/endpoint.js'
@@ -15,9 +23,6 @@ import { Endpoints } from '../../messaging/endpoints.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { connectionRejected } from '../../messaging/log/event-text.js'
 import type { CertificateNote } from '../../messaging/ports.js'
-import type { ShellClock } from '../../base/time/clock.js'
-import { Deferred } from '../../base/time/deferred.js'
-import { throwLater } from '../../base/time/unfaked.js'
 import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
 import type { JoinScreen } from '../../wire/previous-release.js'
 import { DetectionController } from '../detection/controller.js'

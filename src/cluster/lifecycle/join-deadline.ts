@@ -1,8 +1,8 @@
 /** Enforces `joinTimeoutMs` for one incarnation, and builds the error of a failed join. */
 import type { Address } from '../../base/address.js'
-import type { TerminationReason } from '../../membership/model/model.js'
 import type { SkeinError } from '../../base/errors.js'
 import type { ShellClock } from '../../base/time/clock.js'
+import type { TerminationReason } from '../../membership/model/model.js'
 import type { TransportEvent } from '../../transport/transport.js'
 import type { ShellEvent } from '../events/events.js'
 import { RUNTIME_LIMITS } from '../limits.js'

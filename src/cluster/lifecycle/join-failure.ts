@@ -1,7 +1,7 @@
 /** Builds the errors of a failed join: what happened at each seed, and what to do. */
 import { type Address, formatAddress, sameAddress, type Uid } from '../../base/address.js'
-import type { Blocker, JoinRefusal, TerminationReason } from '../../membership/model/model.js'
 import { errorText, SkeinError } from '../../base/errors.js'
+import type { Blocker, JoinRefusal, TerminationReason } from '../../membership/model/model.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from '../../transport/text/secrets.js'
 import type { TransportEvent } from '../../transport/transport.js'

@@ -1,6 +1,7 @@
 /** Publishes `formingWaits` while an admitted node waits for `minMembers`. */
-import type { ClusterState } from '../../membership/model/model.js'
+
 import type { ShellClock } from '../../base/time/clock.js'
+import type { ClusterState } from '../../membership/model/model.js'
 import type { EventOf } from '../events/events.js'
 import { RUNTIME_LIMITS } from '../limits.js'
 import type { ResolvedOptions } from '../options/member-options.js'

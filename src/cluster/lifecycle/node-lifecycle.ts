@@ -3,9 +3,9 @@
  * and where it rejoins. It does no I/O. The live node (`supervisor.ts`) and the simulator both run it.
  */
 import type { Address } from '../../base/address.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import type { ClusterEvent, ClusterState } from '../../membership/model/model.js'
 import type { LastMember, MachineSettings } from '../../membership/model/settings.js'
-import type { ShellClock } from '../../base/time/clock.js'
 import { type LastMembersStore, lastMembersOf, othersOf, withFormer } from '../founding/last-members.js'
 import { MembersMemory } from '../founding/members-memory.js'
 import type { Ending } from './incarnation.js'

@@ -1,7 +1,7 @@
 /** Decides whether a node rejoins after an incarnation has ended, when, and with which uid. */
 import type { Address, Uid } from '../../base/address.js'
-import type { JoinRefusal } from '../../membership/model/model.js'
 import { backoffMs } from '../../base/time/delays.js'
+import type { JoinRefusal } from '../../membership/model/model.js'
 import type { Ending } from './incarnation.js'
 import { refusalOf } from './join-failure.js'
 

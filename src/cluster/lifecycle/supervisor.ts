@@ -4,12 +4,12 @@
  */
 
 import type { Address, Uid, UniqueAddress } from '../../base/address.js'
-import type { ClusterEvent, ClusterState, DiscoveredNode } from '../../membership/model/model.js'
 import { SkeinError } from '../../base/errors.js'
-import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import { needsAction } from '../../base/options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { Deferred } from '../../base/time/deferred.js'
+import type { ClusterEvent, ClusterState, DiscoveredNode } from '../../membership/model/model.js'
+import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import type { TlsOptions, Transport } from '../../transport/transport.js'
 import type { DeathWatches } from '../death-watches.js'
 import { CounterSums } from '../diagnostics/counter-sums.js'

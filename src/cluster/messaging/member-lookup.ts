@@ -1,10 +1,10 @@
 /** Resolves a uid, node ID or address to a member. */
 
 import { type Address, formatAddress, parseAddress, sameAddress } from '../../base/address.js'
-import { memberByUid } from '../../membership/model/member-index.js'
-import type { Member } from '../../membership/model/model.js'
 import { SkeinError } from '../../base/errors.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { memberByUid } from '../../membership/model/member-index.js'
+import type { Member } from '../../membership/model/model.js'
 
 /** An error lists at most this many members. It must be cheap: each send to a removed member throws one. */
 export const MEMBERS_LISTED_MAX = 12

@@ -5,9 +5,11 @@
  */
 
 import type { Uid } from '../../base/address.js'
+import { isSkeinError, type SkeinError } from '../../base/errors.js'
+import type { Logger } from '../../base/options/types.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { RemovedMember } from '../../membership/model/data-centers.js'
 import type { ClusterEvent, ClusterState, Member } from '../../membership/model/model.js'
-import { isSkeinError, type SkeinError } from '../../base/errors.js'
 import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
 import type { Payload } from '../../messaging/bytes.js'
@@ -33,8 +35,6 @@ import {
 import { holdingTurn } from '../../messaging/turns/running-turn.js'
 import { holdSend } from '../../messaging/turns/turn-calls.js'
 import { silent } from '../../transport/network-options.js'
-import type { Logger } from '../../base/options/types.js'
-import { Deadline } from '../../base/time/deadlines.js'
 import type { CallReport } from '../diagnostics/call-report.js'
 import type { SendToAllOptions } from '../options/method-options.js'
 import { membersFor, stateIn } from './data-center-view.js'

@@ -1,9 +1,9 @@
 /** Tells the targets of a service without a cluster from the role or options of a router over members. */
 import { isIP } from 'node:net'
 import { parseAddress } from '../../base/address.js'
+import { splitList } from '../../base/options/checks.js'
 import type { Member } from '../../membership/model/model.js'
 import type { RouterTarget } from '../../messaging/instances/targets.js'
-import { splitList } from '../../base/options/checks.js'
 
 /** A role may be any text, such as `shard:1`. So a string is an address only if its host cannot be a plain word. */
 export function isServiceTarget(given: unknown, members: () => readonly Member[]): given is RouterTarget {

@@ -1,8 +1,9 @@
 /** Validates the arguments of `broadcast()` and builds its rate limit error. */
-import { CORE_LIMITS } from '../../membership/model/limits.js'
+
 import { SkeinError } from '../../base/errors.js'
 import { text } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
 
 const broadcastName = text(CORE_LIMITS.broadcastNameBytesMax)
 

@@ -2,13 +2,13 @@
  * Validates the `downing` option at startup. For a custom strategy, only its shape and timeouts are checked.
  */
 
-import { LEASE_ANSWER_MS } from '../../membership/downing/timing.js'
 import { formatAddress } from '../../base/address.js'
-import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
-import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { address, type Check, flag, integer } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { refuseAsync } from '../../base/options/predicate.js'
+import { LEASE_ANSWER_MS } from '../../membership/downing/timing.js'
+import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
 import type { Lease } from '../lease/lease.js'
 import { TTL_MS } from '../lease/ttl.js'
 import { role } from './checks.js'

@@ -1,8 +1,9 @@
 /** Validators for cluster-specific option values: roles, versions, metadata and compatibility settings. */
-import { CORE_LIMITS } from '../../membership/model/limits.js'
-import type { Metadata } from '../../membership/model/model.js'
+
 import { type Check, integer, text } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
+import type { Metadata } from '../../membership/model/model.js'
 
 export const role: Check<string> = text(CORE_LIMITS.roleBytesMax)
 

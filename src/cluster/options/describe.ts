@@ -1,10 +1,10 @@
 /** Lists a member's effective options and the origin of each value. */
 
 import { formatAddress } from '../../base/address.js'
-import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
-import type { Secrets } from '../../transport/network-options.js'
 import type { OptionOrigin } from '../../base/options/types.js'
+import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
 import { nativeAvailable } from '../../transport/native/load.js'
+import type { Secrets } from '../../transport/network-options.js'
 import type { MemberOptions, ResolvedOptions } from './member-options.js'
 import { resolveOptions } from './resolve.js'
 

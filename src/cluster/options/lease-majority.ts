@@ -1,8 +1,11 @@
 // The public `leaseMajority` strategy, which combines the core's rule with a lease.
 
-import { type LeaseMajorityRule, leaseMajorityRule } from '../../membership/downing/strategies/lease-majority.js'
-import type { DowningStrategy, LeaseTerms } from '../../membership/model/downing-strategy.js'
 import { optionsCheck } from '../../base/options/argument.js'
+import {
+  type LeaseMajorityRule,
+  leaseMajorityRule,
+} from '../../membership/downing/strategies/lease-majority.js'
+import type { DowningStrategy, LeaseTerms } from '../../membership/model/downing-strategy.js'
 import type { Lease } from '../lease/lease.js'
 import { TIME_NAMES } from './strategies.js'
 import { withRecipe } from './strategy-recipes.js'

@@ -1,25 +1,25 @@
 /** The options of a member. `resolve.ts` validates them, and `rules.ts` has the cross-option rules. */
 
 import type { Address } from '../../base/address.js'
-import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
-import type { Metadata } from '../../membership/model/model.js'
-import type { AggregationPolicy } from '../../membership/model/settings.js'
-import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
-import type { MessagingOptions, ResolvedMessagingOptions } from '../../messaging/options.js'
-import type { Secrets } from '../../transport/network-options.js'
 import type {
   AddressInput,
   AddressListInput,
   Logger,
   Resolved,
   SecretOption,
-  TransportFactory,
 } from '../../base/options/types.js'
+import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
+import type { Metadata } from '../../membership/model/model.js'
+import type { AggregationPolicy } from '../../membership/model/settings.js'
+import type { MessagingOptions, ResolvedMessagingOptions } from '../../messaging/options.js'
+import type { DetectionTargets } from '../../transport/detectors/quality/configurator.js'
+import type { Secrets } from '../../transport/network-options.js'
 import type {
   CertificateOptions,
   DialOptions,
   HeartbeatOptions,
   TlsOptions,
+  TransportFactory,
 } from '../../transport/transport.js'
 import type { ResolvedDetection } from '../detection/targets.js'
 

@@ -1,7 +1,7 @@
 /** The options of a node's methods, and their checks. */
 
-import type { MessageHeaders } from '../../messaging/headers.js'
 import { AWAIT_IT, optionsCheck } from '../../base/options/argument.js'
+import type { MessageHeaders } from '../../messaging/headers.js'
 import type { WatchOptions } from '../death-watches.js'
 
 export interface EventsOptions {

@@ -3,10 +3,6 @@
  * effects, so invalid options fail before anything starts. Defaults are checked against `rules.ts` too.
  */
 
-import { keepMajority } from '../../membership/downing/strategies/keep-majority.js'
-import { CORE_LIMITS } from '../../membership/model/limits.js'
-import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
-import { readMessaging } from '../../messaging/check-options.js'
 import {
   abortSignal,
   addressList,
@@ -21,6 +17,13 @@ import {
 } from '../../base/options/checks.js'
 import { DefaultLogger } from '../../base/options/default-logger.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { namesOf, Reader } from '../../base/options/reader.js'
+import type { OptionOrigin } from '../../base/options/types.js'
+import { keepMajority } from '../../membership/downing/strategies/keep-majority.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
+import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
+import { readMessaging } from '../../messaging/check-options.js'
+import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import {
   oneSecret,
   readAddresses,
@@ -29,9 +32,6 @@ import {
   readHeartbeat,
   readTransport,
 } from '../../transport/network-options.js'
-import { namesOf, Reader } from '../../base/options/reader.js'
-import type { OptionOrigin } from '../../base/options/types.js'
-import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { deriveHeartbeat, readTargets, resolveDetection } from '../detection/targets.js'
 import { downingStrategy } from './check-downing.js'
 import { appVersion, compatibility, metadata, role, roleCounts } from './checks.js'

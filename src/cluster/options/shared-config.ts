@@ -2,8 +2,9 @@
  * The settings that must be equal on all members. Each member computes observers, reachability and downing
  * decisions locally, and safety requires that they use the same rules.
  */
-import { CORE_LIMITS } from '../../membership/model/limits.js'
+
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
 import type { ResolvedOptions } from './member-options.js'
 
 /** Returns sorted `key=value` lines. Throws `InvalidOptionError` if they exceed the protocol's limits. */

@@ -1,9 +1,10 @@
 /** Reads the options that describe a node's location: zone, host and data centre. */
-import { CORE_LIMITS } from '../../membership/model/limits.js'
-import { siteOf } from '../../membership/model/site.js'
+
 import { addressList, text } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import type { Reader } from '../../base/options/reader.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
+import { siteOf } from '../../membership/model/site.js'
 import type { ResolvedOptions } from './member-options.js'
 
 const siteName = text(CORE_LIMITS.siteNameBytesMax)

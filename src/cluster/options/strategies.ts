@@ -2,6 +2,7 @@
  * The public downing strategy factories. Each checks its options, then calls the core's factory.
  */
 
+import { optionsCheck, refuseOptions } from '../../base/options/argument.js'
 import { downAll as downAllRule } from '../../membership/downing/strategies/down-all.js'
 import {
   type KeepMajorityOptions,
@@ -26,7 +27,6 @@ import {
   unsafeAutoDown as unsafeAutoDownRule,
 } from '../../membership/downing/strategies/unsafe-auto-down.js'
 import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
-import { optionsCheck, refuseOptions } from '../../base/options/argument.js'
 import { withRecipe } from './strategy-recipes.js'
 
 /** The timing options common to strategies that wait for `stableAfterMs`. */

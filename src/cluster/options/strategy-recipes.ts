@@ -1,6 +1,7 @@
 /** Remembers the arguments of each built-in strategy, so that environment variables can change single ones. */
-import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
+
 import { processWide } from '../../base/platform/process-wide.js'
+import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
 
 type Recipe = Readonly<Record<string, unknown>>
 

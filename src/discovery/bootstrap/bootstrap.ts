@@ -4,9 +4,9 @@
  * servers that discovery lists), and reports its results through the callbacks of `BootstrapParts`.
  */
 import { type Address, formatAddress, type UniqueAddress } from '../../base/address.js'
-import type { Discovered } from '../../membership/model/model.js'
 import { errorText, SkeinError } from '../../base/errors.js'
 import { OneTimer, type ShellClock } from '../../base/time/clock.js'
+import type { Discovered } from '../../membership/model/model.js'
 import { askerText, type ContactAnswer, readAsker } from './contact.js'
 import { ContactClient, Rejection } from './contact-client.js'
 import { Coordinator } from './coordinator.js'

@@ -1,8 +1,9 @@
 /** The `bootstrap` options and their validation. */
-import { type Discovery, discoveryOption } from '../discovery.js'
+
 import { flag, integer } from '../../base/options/checks.js'
 import { namesOf, Reader } from '../../base/options/reader.js'
 import type { Resolved } from '../../base/options/types.js'
+import { type Discovery, discoveryOption } from '../discovery.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
 /** How a node finds its cluster through discovery instead of seeds. */

@@ -5,16 +5,10 @@
  * then count as gone (A7b).
  */
 
-import {
-  type Address,
-  formatAddress,
-  sameAddress,
-  type Uid,
-  type UniqueAddress,
-} from '../../base/address.js'
+import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import { OneTimer, type ShellClock } from '../../base/time/clock.js'
 import type { ClusterState, DiscoveredNode } from '../../membership/model/model.js'
 import type { Discovery } from '../discovery.js'
-import { OneTimer, type ShellClock } from '../../base/time/clock.js'
 import { askerText, type ContactAnswer, incarnationsIn } from './contact.js'
 import { ContactClient } from './contact-client.js'
 import type { Credentials } from './credentials.js'

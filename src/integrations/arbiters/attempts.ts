@@ -6,10 +6,10 @@
  * silent server or a dead connection costs only a part of it.
  */
 import { setMaxListeners } from 'node:events'
-import type { ErrorFactory } from '../../discovery/discovery.js'
-import { FailedAttempt } from '../../discovery/http.js'
 import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { backoffMs } from '../../base/time/delays.js'
+import type { ErrorFactory } from '../../discovery/discovery.js'
+import { FailedAttempt } from '../../discovery/http.js'
 import { ARBITER_LIMITS } from './limits.js'
 
 export interface RepeatableRequest<T> {

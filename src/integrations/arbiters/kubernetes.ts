@@ -1,6 +1,7 @@
 /** An arbiter that stores its value in an annotation of a Kubernetes Lease object. */
 import { randomUUID } from 'node:crypto'
 import { gunzipSync, gzipSync } from 'node:zlib'
+import { namesOf, Reader } from '../../base/options/reader.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { Lease } from '../../cluster/lease/lease.js'
 import type { ErrorFactory } from '../../discovery/discovery.js'
@@ -15,7 +16,6 @@ import {
   readApiSettings,
 } from '../../discovery/kubernetes-api.js'
 import { CachedCredentials } from '../../discovery/service-account.js'
-import { namesOf, Reader } from '../../base/options/reader.js'
 import { agentFor } from './agent.js'
 import { type Answer, untilAnswered } from './attempts.js'
 import { leaseOn } from './lease.js'

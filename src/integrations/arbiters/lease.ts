@@ -5,10 +5,10 @@
  * Another node takes over only after it has seen one revision for longer than the holder's `ttlMs`.
  */
 import { randomUUID } from 'node:crypto'
+import { SkeinError } from '../../base/errors.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { Lease, LeaseReply } from '../../cluster/lease/lease.js'
 import { NOTED_MAX } from '../../cluster/lease/lease-state.js'
-import { SkeinError } from '../../base/errors.js'
 import * as json from '../../wire/json.js'
 import { ARBITER_LIMITS } from './limits.js'
 import { arbiterErrors } from './requests.js'

@@ -1,6 +1,7 @@
 /** The errors and size check of requests to an arbiter's store. */
-import type { ErrorFactory } from '../../discovery/discovery.js'
+
 import { SkeinError } from '../../base/errors.js'
+import type { ErrorFactory } from '../../discovery/discovery.js'
 import { ARBITER_LIMITS } from './limits.js'
 
 export function arbiterErrors(description: string): ErrorFactory {

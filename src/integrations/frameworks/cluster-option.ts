@@ -1,8 +1,8 @@
 /** Validates the `cluster` option of the adapters. */
 
-import type { Cluster } from '../../node/skein-node.js'
 import type { Check } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import type { Cluster } from '../../node/skein-node.js'
 
 /** A node, or the promise from `joinCluster`, which CommonJS modules cannot await at the top level. */
 export type ClusterSource = Cluster | PromiseLike<Cluster>

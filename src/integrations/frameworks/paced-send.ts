@@ -8,10 +8,10 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { Uid } from '../../base/address.js'
 import { isSkeinError, SkeinError } from '../../base/errors.js'
+import { bindContext } from '../../base/platform/async-context.js'
 import { outboxesOf } from '../../messaging/messenger.js'
 import { holdingTurn } from '../../messaging/turns/running-turn.js'
 import type { Cluster } from '../../node/skein-node.js'
-import { bindContext } from '../../base/platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'
 
 /** Returns and throws like `cluster.send`. It is called again after `ERR_SKEIN_OUTBOX_FULL`. */

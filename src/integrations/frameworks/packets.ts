@@ -1,8 +1,8 @@
 /** Sends and receives the one-way packets of an adapter. */
 import type { Uid } from '../../base/address.js'
+import { bindContext } from '../../base/platform/async-context.js'
 import type { Sender } from '../../messaging/messaging.js'
 import type { Cluster } from '../../node/skein-node.js'
-import { bindContext } from '../../base/platform/async-context.js'
 import { handleAdapterTopic } from '../../wire/previous-release.js'
 import { pacedSend } from './paced-send.js'
 

@@ -1,7 +1,8 @@
 /** Formats the membership work per node for `skein load` and `skein simulate`. */
+
+import { wrapText } from '../../cli/wrap-text.js'
 import type { LiveWorkPerNode, WorkPerNode } from '../report/work-per-node.js'
 import { breakdownText, meanText } from '../report/work-text.js'
-import { wrapText } from '../../cli/wrap-text.js'
 
 export function workLines(work: WorkPerNode | LiveWorkPerNode, indent = ''): string[] {
   const { steps, evaluations, linksOpened, copiesPerUpdate } = work

@@ -1,6 +1,7 @@
 /** Bertier's detector: an expected arrival time plus an adaptive margin. */
-import { ExpectedArrival } from './expected-arrival.js'
+
 import { FreshnessDetector } from '../../transport/detectors/freshness.js'
+import { ExpectedArrival } from './expected-arrival.js'
 
 export interface BertierOptions {
   /** Interval at which heartbeats are sent, in milliseconds. */

@@ -1,14 +1,15 @@
 /** Lists the built-in failure detectors with their defaults and the thresholds that the benchmark tests. */
+
+import type { FailureDetector } from '../../transport/detectors/detector.js'
+import { PhiAkkaDetector } from '../../transport/detectors/phi-akka.js'
+import { PhiSentDetector } from '../../transport/detectors/phi-sent.js'
 import { BertierDetector } from './bertier.js'
 import { ChenDetector } from './chen.js'
-import type { FailureDetector } from '../../transport/detectors/detector.js'
 import { FixedDetector } from './fixed.js'
 import { HistogramDetector } from './histogram.js'
 import { KappaDetector } from './kappa.js'
-import { PhiAkkaDetector } from '../../transport/detectors/phi-akka.js'
 import { PhiExponentialDetector } from './phi-exponential.js'
 import { PhiNormalDetector } from './phi-normal.js'
-import { PhiSentDetector } from '../../transport/detectors/phi-sent.js'
 import { SelfTuningDetector } from './self-tuning.js'
 import { TwoWindowsDetector } from './two-windows.js'
 import { WeibullDetector } from './weibull.js'

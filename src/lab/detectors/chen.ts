@@ -1,6 +1,7 @@
 /** Chen's detector: an expected arrival time plus a fixed margin. */
-import { ExpectedArrival } from './expected-arrival.js'
+
 import { FreshnessDetector } from '../../transport/detectors/freshness.js'
+import { ExpectedArrival } from './expected-arrival.js'
 
 export interface ChenOptions {
   /** Interval at which heartbeats are sent, in milliseconds. */

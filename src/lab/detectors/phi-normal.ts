@@ -4,8 +4,8 @@
  * deviation`, where `z` is the quantile for the threshold.
  */
 import { IntervalDetector } from '../../transport/detectors/interval-detector.js'
-import { normalTailInverse, normalTailLn } from './normal-tail.js'
 import { SampleWindow } from '../../transport/detectors/sample-window.js'
+import { normalTailInverse, normalTailLn } from './normal-tail.js'
 
 export interface PhiNormalOptions {
   /** Suspicion threshold on the scale of phi; above 0. */

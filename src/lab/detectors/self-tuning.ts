@@ -1,6 +1,7 @@
 /** A variant of Chen's detector that adjusts its margin by feedback. */
-import { ExpectedArrival } from './expected-arrival.js'
+
 import { FreshnessDetector } from '../../transport/detectors/freshness.js'
+import { ExpectedArrival } from './expected-arrival.js'
 
 export interface SelfTuningOptions {
   /** Interval at which heartbeats are sent, in milliseconds. */

@@ -1,6 +1,7 @@
 /** A variant of Chen's detector that combines a short and a long window. */
-import { ExpectedArrival } from './expected-arrival.js'
+
 import { FreshnessDetector } from '../../transport/detectors/freshness.js'
+import { ExpectedArrival } from './expected-arrival.js'
 
 export interface TwoWindowsOptions {
   /** Interval at which heartbeats are sent, in milliseconds. */

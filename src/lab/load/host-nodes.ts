@@ -3,9 +3,9 @@
  * unasked.
  */
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { Membership } from '../../cluster/membership.js'
 import type { Uid } from '../../base/address.js'
 import { Deferred } from '../../base/time/deferred.js'
+import type { Membership } from '../../cluster/membership.js'
 import type { NodePlace, Roster, Started, Timeouts } from './host-protocol.js'
 import type { HostWork, Joined } from './host-work.js'
 import { testClockMs } from './work/test-clock.js'

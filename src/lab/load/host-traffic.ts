@@ -1,6 +1,7 @@
 /** Generates the `traffic` scenario: each node sends small messages to a few fixed partners. */
-import type { Membership } from '../../cluster/membership.js'
+
 import type { Uid } from '../../base/address.js'
+import type { Membership } from '../../cluster/membership.js'
 import type { Peer } from '../../messaging/messaging.js'
 
 const TICK_MS = 10

@@ -5,9 +5,9 @@
  * `host.ts` runs one instance per process. It is unrelated to a heartbeat observer.
  */
 
-import type { ShellEvent } from '../../cluster/events/events.js'
 import type { Uid } from '../../base/address.js'
 import { half, mix } from '../../base/hash.js'
+import type { ShellEvent } from '../../cluster/events/events.js'
 import type { Member } from '../../membership/model/model.js'
 
 /** Summarises a view. Digests do not depend on the order of changes. */

@@ -3,12 +3,12 @@
  * Within a process, the live node's `NodeLifecycle` decides what is remembered and whether the node rejoins.
  */
 
+import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../base/address.js'
+import { createRandom, type Random, randomInteger } from '../../base/time/random.js'
 import type { StoredMember } from '../../cluster/founding/last-members.js'
 import { NodeLifecycle } from '../../cluster/lifecycle/node-lifecycle.js'
 import type { Rejoin } from '../../cluster/lifecycle/rejoin-policy.js'
-import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../base/address.js'
 import type { Effect } from '../../membership/model/machine-io.js'
-import { createRandom, type Random, randomInteger } from '../../base/time/random.js'
 import { KnownAddresses } from './known-addresses.js'
 import { hasDisk, type Plan } from './plan/plan.js'
 import { EPOCH_MS, FAREWELL_MS, type SimNode, type Simulation } from './simulation.js'

@@ -5,9 +5,9 @@
  * links.
  */
 
+import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../base/address.js'
 import { manual } from '../../membership/downing/strategies/manual.js'
 import type { Machine } from '../../membership/machine.js'
-import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../base/address.js'
 import type { Effect, Input } from '../../membership/model/machine-io.js'
 import type { Message } from '../../membership/model/messages.js'
 import type { Delta, Digest } from '../../membership/model/model.js'

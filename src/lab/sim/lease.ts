@@ -1,8 +1,9 @@
 /** The lease of `leaseMajority` in virtual time. It uses the production `LeaseState`, without promises. */
-import { LeaseState } from '../../cluster/lease/lease-state.js'
+
 import type { Uid } from '../../base/address.js'
-import type { LeaseAnswer } from '../../membership/model/machine-io.js'
 import type { ShellClock } from '../../base/time/clock.js'
+import { LeaseState } from '../../cluster/lease/lease-state.js'
+import type { LeaseAnswer } from '../../membership/model/machine-io.js'
 
 export interface LeaseClient {
   readonly nodeId: string

@@ -1,8 +1,8 @@
 /** Runs a plan under all rules: injects its faults, heals them, and requires the cluster to converge. */
 
+import { formatAddress, type Uid } from '../../base/address.js'
 import { changesLastMembers } from '../../cluster/founding/last-members.js'
 import { strategyOf } from '../../membership/downing/by-name.js'
-import { formatAddress, type Uid } from '../../base/address.js'
 import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
 import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
 import type { WorkCounters } from '../../membership/work-counts.js'

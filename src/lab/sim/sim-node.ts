@@ -1,6 +1,7 @@
 /** One incarnation of a simulated node: its machine, its transport and the events it has published. */
-import type { Driver } from '../../cluster/lifecycle/driver.js'
+
 import type { Address, Uid } from '../../base/address.js'
+import type { Driver } from '../../cluster/lifecycle/driver.js'
 import type { ClusterEvent, ClusterState } from '../../membership/model/model.js'
 import type { Transport } from '../../transport/transport.js'
 import type { NodeClock } from './node-clock.js'

@@ -3,17 +3,17 @@
  * clock. The seed determines the run. By default, rules check every step of every node.
  */
 
+import { type Address, makeUid, type Uid } from '../../base/address.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import { createRandom, forkRandom, type Random } from '../../base/time/random.js'
+import { VirtualClock } from '../../base/time/virtual-clock.js'
 import { Driver, type MessageCodec } from '../../cluster/lifecycle/driver.js'
 import { keepMajority } from '../../membership/downing/strategies/keep-majority.js'
-import { type Address, makeUid, type Uid } from '../../base/address.js'
 import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
 import type { Input, LeaseAnswer } from '../../membership/model/machine-io.js'
 import type { ClusterEvent } from '../../membership/model/model.js'
 import { MACHINE_DEFAULTS, type MachineSettings } from '../../membership/model/settings.js'
 import type { WorkCounters } from '../../membership/work-counts.js'
-import type { ShellClock } from '../../base/time/clock.js'
-import { createRandom, forkRandom, type Random } from '../../base/time/random.js'
-import { VirtualClock } from '../../base/time/virtual-clock.js'
 import { DIAL_DEFAULTS, HEARTBEAT_DEFAULTS } from '../../transport/defaults.js'
 import type { End, FlapTimes, LatencyRange, WayOptions } from '../../transport/memory/link-faults.js'
 import { type EngineKind, MemoryNetwork } from '../../transport/memory/memory-network.js'

@@ -1,6 +1,7 @@
 /** The production machine, extended to show each step to a watcher. */
-import { Machine } from '../../membership/machine.js'
+
 import type { Uid } from '../../base/address.js'
+import { Machine } from '../../membership/machine.js'
 import type { Effect, Input } from '../../membership/model/machine-io.js'
 import type { ClusterState, RowStatus } from '../../membership/model/model.js'
 import type { MachineSettings } from '../../membership/model/settings.js'

@@ -2,9 +2,9 @@
  * Records when each member's status and reachability last changed, from the events that this node publishes.
  */
 
+import type { Uid } from '../../base/address.js'
 import { SlotMap } from '../collections/slot-map.js'
 import type { Slots } from '../collections/slots.js'
-import type { Uid } from '../../base/address.js'
 import type { ClusterEvent, Member } from '../model/model.js'
 
 export interface Since {

@@ -10,8 +10,8 @@
  * instead, and acks are grouped by that digest.
  */
 
-import { type EffectContext, nextAfter } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { type EffectContext, nextAfter } from '../context/context.js'
 import type { Message } from '../model/messages.js'
 import type { Digest } from '../model/model.js'
 import { PACE } from '../model/pacing.js'

@@ -11,9 +11,9 @@
  * do not reset the epoch, so a stream of joins cannot starve it.
  */
 
+import { compareAddress, type Uid } from '../../base/address.js'
 import { type Context, nextAfter } from '../context/context.js'
 import type { Verdicts } from '../context/verdicts.js'
-import { compareAddress, type Uid } from '../../base/address.js'
 import { memoized } from '../model/memoized.js'
 import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'

@@ -6,8 +6,9 @@
  * ack by gossip brings its sender's state. So the leader of a small cluster knows every former leader. If all of
  * them take part in its step, it also knows every commitment.
  */
-import type { ReadonlyContext } from '../context/context.js'
+
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 
 /** Whether every member that may have committed a voter `takesPart`, or has confirmed its exit. */
 export function hasAllLeaders(context: ReadonlyContext, takesPart: (uid: Uid) => boolean): boolean {

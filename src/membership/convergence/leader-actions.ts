@@ -6,8 +6,8 @@
  * Rule numbers such as Q7 refer to `docs/internals/membership-protocol.md`.
  */
 
-import { type Context, nextAfter } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { type Context, nextAfter } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import { nextGeneration } from '../state/lineage.js'
 import { sortedByAddress } from '../state/member-counts.js'

@@ -7,8 +7,8 @@
  * all members know of it. So a node prunes only old tombstones, and recent ones wait for the next raise.
  */
 
-import type { Context } from '../context/context.js'
 import { lastUidOf, NO_UID, startOf, type Uid } from '../../base/address.js'
+import type { Context } from '../context/context.js'
 import { BACKLOG_MS } from '../model/pacing.js'
 import type { Epochs } from './epochs.js'
 import { PRUNE_ATTEMPTS } from './timing.js'

@@ -7,8 +7,8 @@
  * the sender's centre. It precedes any join request, which a remote centre could otherwise accept.
  */
 
-import { type Context, earliest } from '../context/context.js'
 import { formatAddress, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import { type Context, earliest } from '../context/context.js'
 import type { DataCenter, DataCenterMessage } from '../model/data-centers.js'
 import { EMPTY_DELTA } from '../model/entry-factories.js'
 import { CORE_LIMITS } from '../model/limits.js'

@@ -6,8 +6,8 @@
  * them.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { EMPTY_DELTA } from '../model/entry-factories.js'
 import type { Delta, MemberEntry, MetadataEntry, Row } from '../model/model.js'
 import { isSilentLeaver, shownStatus } from '../state/member-status.js'

@@ -4,11 +4,11 @@
  * time. The centre becomes unreachable only if none answers in time.
  */
 
-import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../../base/address.js'
+import { mix, ringPosition } from '../../base/hash.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import type { DataCenter } from '../model/data-centers.js'
 import { EMPTY_DELTA } from '../model/entry-factories.js'
-import { mix, ringPosition } from '../../base/hash.js'
 import type { Delta, Member, MemberEntry } from '../model/model.js'
 import { RemoteMembers } from './remote-members.js'
 import { FIRST_CONTACT_TIMEOUT_MS, LOST_ROUND_MS, SEARCH_ROUND_MS, UNREACHABLE_AFTER_MS } from './timing.js'

@@ -3,8 +3,9 @@
  *
  * `remote-center.ts` applies the deltas that a member of that centre builds (`local-members.ts`).
  */
-import type { ShownEntry } from '../context/member-view.js'
+
 import { compareAddress, type Uid } from '../../base/address.js'
+import type { ShownEntry } from '../context/member-view.js'
 import type { RemovedMember } from '../model/data-centers.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Delta, Member, MemberEntry, MetadataEntry, RowStatus } from '../model/model.js'

@@ -11,11 +11,11 @@
  * `rules.ts` calls `observe`, which feeds the timers (`stable-after.ts`), and then `decideIfDue`.
  */
 
+import { type Address, compareAddress, type Uid } from '../../base/address.js'
 import { type Context, earliest, nextAfter } from '../context/context.js'
 import { memberView } from '../context/member-view.js'
 import type { Verdicts } from '../context/verdicts.js'
 import type { Epochs } from '../convergence/epochs.js'
-import { type Address, compareAddress, type Uid } from '../../base/address.js'
 import type { LeaseTerms, Observation } from '../model/downing-strategy.js'
 import type { LeaseAnswer } from '../model/machine-io.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'

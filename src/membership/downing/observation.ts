@@ -3,8 +3,8 @@
  * reaches, and the suspicions (`accusations` in the API). `driver.ts` builds one for each decision.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { Observation, ObservedAccusation, ObservedMember } from '../model/downing-strategy.js'
 import type { AggregationPolicy } from '../model/settings.js'
 import { countingOf } from '../quorum/disk-votes.js'

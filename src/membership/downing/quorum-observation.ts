@@ -6,8 +6,8 @@
  * losers. Changes that the other side may have missed are handled by `quorum/voting-members.ts`, not here.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { ObservedMember } from '../model/downing-strategy.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 import { sortedByAddress } from '../state/member-counts.js'

@@ -4,8 +4,8 @@
  * down-all deadline (`unstable-side.ts`) use this one.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import type { DowningStrategy } from '../model/downing-strategy.js'
 import { Quorum } from '../quorum/quorum.js'
 import { keepMajority } from './strategies/keep-majority.js'

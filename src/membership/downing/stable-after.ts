@@ -4,8 +4,8 @@
  * (see `unstable-side.ts`). Every node runs the timers, because any node may become responsible for the decision.
  */
 
-import { earliest } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { earliest } from '../context/context.js'
 import type { DowningStrategy } from '../model/downing-strategy.js'
 import type { MemberStatus } from '../model/model.js'
 import { counts, isDownable, isJoiner, mayDecide } from '../state/member-status.js'

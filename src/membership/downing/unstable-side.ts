@@ -17,8 +17,8 @@
  * (`stable-after.ts`). The removal margin is the wait before a downed member's work restarts elsewhere.
  */
 
-import { earliest, nextAfter, type ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { earliest, nextAfter, type ReadonlyContext } from '../context/context.js'
 import type { ObservedMember } from '../model/downing-strategy.js'
 import type { MemberEntry } from '../model/model.js'
 import { sparesQuorum } from '../quorum/step-rules.js'

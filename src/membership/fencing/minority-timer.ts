@@ -5,9 +5,9 @@
  * restore the quorum.
  */
 
+import type { Uid } from '../../base/address.js'
 import { earliest, type ReadonlyContext } from '../context/context.js'
 import { LEASE_ANSWER_MS } from '../downing/timing.js'
-import type { Uid } from '../../base/address.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { AccumulatedLag } from './loop-lag.js'
 import { RollCallWallTimer } from './roll-call-wall-timer.js'

@@ -7,8 +7,8 @@
  * `overdueMs`.
  */
 
-import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { AccumulatedLag } from './loop-lag.js'
 

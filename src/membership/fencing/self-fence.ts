@@ -14,10 +14,10 @@
  * also answer a new roll call.
  */
 
+import { sameAddress, type Uid } from '../../base/address.js'
 import { type Context, earliest, nextAfter } from '../context/context.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
 import type { MemberMessage } from '../input-kinds.js'
-import { sameAddress, type Uid } from '../../base/address.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { openRollCall } from '../reachability/roll-call-entries.js'
 import { IsolatedLeaver } from './isolated-leaver.js'

@@ -3,9 +3,10 @@
  * most must normally answer as non-members before it founds (forms) a cluster (F2). `founding.ts` uses both.
  * Rule numbers such as F1 refer to `docs/internals/rules.md`.
  */
-import type { Context } from '../context/context.js'
+
 import { type Address, addressKey, compareAddress, sameAddress, type Uid } from '../../base/address.js'
 import { mix } from '../../base/hash.js'
+import type { Context } from '../context/context.js'
 import type { LastMember, MachineSettings } from '../model/settings.js'
 
 /** F1: an address without a link is dialled this often, regardless of the transport's back-off. */

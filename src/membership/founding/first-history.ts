@@ -5,8 +5,8 @@
  * Rule numbers such as A7 refer to `docs/internals/rules.md`.
  */
 
-import { type Context, nextAfter } from '../context/context.js'
 import type { UniqueAddress } from '../../base/address.js'
+import { type Context, nextAfter } from '../context/context.js'
 import { configuredSeeds, SEED_REDIAL_MS } from './contacts.js'
 
 /** On one host, a dial fails at once. This covers the pause before the next dial, and the handshakes. */

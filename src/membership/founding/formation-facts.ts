@@ -7,8 +7,9 @@
  * `FormationTracker` gathers the facts inside the machine, and `formationFacts` exposes them to the service.
  * Rule numbers such as A7 refer to `docs/internals/rules.md`.
  */
-import { type Context, earliest } from '../context/context.js'
+
 import { type Address, addressKey, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import { type Context, earliest } from '../context/context.js'
 import type { Input } from '../model/machine-io.js'
 import type { LastMember } from '../model/settings.js'
 import { type Contact, type Contacts, configuredSeeds, DIAL_INTERVAL_MS, distinct } from './contacts.js'

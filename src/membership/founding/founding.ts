@@ -10,7 +10,7 @@
  * Founding is best effort. A second cluster is legal and merges; exclusive work is protected by leases
  * (`services/authority`).
  */
-import { type Context, nextAfter } from '../context/context.js'
+
 import {
   type Address,
   addressKey,
@@ -20,6 +20,7 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../../base/address.js'
+import { type Context, nextAfter } from '../context/context.js'
 import type { Message } from '../model/messages.js'
 import type { Discovered } from '../model/model.js'
 import { type Contact, type Contacts, chooseContacts, DIAL_INTERVAL_MS, LISTEN_MS } from './contacts.js'

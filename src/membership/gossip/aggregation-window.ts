@@ -6,8 +6,9 @@
  * A node sends these updates to its parent at once, but withholds them from its children until the parent
  * pushes. The root pushes as soon as the suspicions decide a verdict. The window bounds both waits.
  */
-import type { ReadonlyContext } from '../context/context.js'
+
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { LATE_MS, PACE } from '../model/pacing.js'
 import { AGGREGATION_MS_MAX, TREE_HOPS } from './timing.js'
 import { rootOf } from './tree-parent.js'

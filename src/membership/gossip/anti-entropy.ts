@@ -8,9 +8,9 @@
  * mismatches.
  */
 
+import type { Uid } from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import { ackTimeoutMs } from '../convergence/epoch-acks.js'
-import type { Uid } from '../../base/address.js'
 import type { Message } from '../model/messages.js'
 import { PACE } from '../model/pacing.js'
 import type { Link } from './link.js'

@@ -4,8 +4,8 @@
  * `broadcastsMissed` for those that expired before they arrived.
  */
 
-import type { Context } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { Context } from '../context/context.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Broadcast, Member } from '../model/model.js'
 

@@ -11,8 +11,8 @@
  */
 
 import type { Uid } from '../../base/address.js'
-import { deltaOf } from '../model/entry-factories.js'
 import { half, VectorDigest } from '../../base/hash.js'
+import { deltaOf } from '../model/entry-factories.js'
 import { memoized } from '../model/memoized.js'
 import type { Delta, Digest, MemberEntry } from '../model/model.js'
 import { compareMemberEntries } from '../state/entry-order.js'

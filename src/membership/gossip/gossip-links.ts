@@ -6,8 +6,8 @@
  * - Anti-entropy: digests reveal what pushes have missed (`anti-entropy.ts`).
  */
 
-import { type Context, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../../base/address.js'
+import { type Context, earliest } from '../context/context.js'
 import { deltaOf, EMPTY_DELTA } from '../model/entry-factories.js'
 import type { AnswerBitmaps, Message } from '../model/messages.js'
 import type { Delta } from '../model/model.js'

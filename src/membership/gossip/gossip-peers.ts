@@ -10,8 +10,8 @@
  * A node's *subjects* are the members whose heartbeats it monitors (`overlay/overlay.ts`).
  */
 
-import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { earliest, type ReadonlyContext } from '../context/context.js'
 import { GOSSIP_RINGS, type Link, type RingPositions, ringPositionsOf } from './link.js'
 import { PARENT_SYNC_MS, PEER_CHOICE_INTERVAL_MS, TREE_HOPS } from './timing.js'
 import { parentCandidates, rootOf } from './tree-parent.js'

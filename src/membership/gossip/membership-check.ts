@@ -5,8 +5,8 @@
  * A node is fenced while it may have been removed without knowing it (`fencing/self-fence.ts`).
  */
 
-import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { PACE } from '../model/pacing.js'
 import { ROUND_TRIP_HOPS } from '../reachability/timing.js'
 import { MEMBERSHIP_CHECK_MS, MEMBERSHIP_CHECK_MS_MAX } from './timing.js'

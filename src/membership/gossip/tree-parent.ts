@@ -6,8 +6,9 @@
  * ranks before its child, so there is no cycle. It is also one of the child's subjects. The child's own failure
  * detector therefore tells it when to choose another, and it needs no message from the tree to do so.
  */
-import type { ReadonlyContext } from '../context/context.js'
+
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 
 /** Returns the root. This is normally the leader, which makes most changes and collects the epoch acks. */
 export function rootOf(context: ReadonlyContext): Uid {

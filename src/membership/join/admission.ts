@@ -7,9 +7,9 @@
  * Rule numbers such as F5 refer to `docs/internals/rules.md`.
  */
 
+import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import { shutdownPhase } from '../convergence/cluster-shutdown.js'
-import { type Address, NO_UID, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { digestOf } from '../model/config-check.js'
 import type { Handled } from '../model/handled.js'
 import { CORE_LIMITS } from '../model/limits.js'

@@ -4,10 +4,10 @@
  * unreachable, the joiners end.
  */
 
+import type { Uid } from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import { memberView } from '../context/member-view.js'
 import type { Epochs } from '../convergence/epochs.js'
-import type { Uid } from '../../base/address.js'
 import type { MemberEntry } from '../model/model.js'
 
 export class InitialMembers {

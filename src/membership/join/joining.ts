@@ -5,12 +5,6 @@
  * Rule numbers such as F1 refer to `docs/internals/rules.md`.
  */
 
-import { type Context, earliest } from '../context/context.js'
-import { announcementOf } from '../convergence/announcement.js'
-import { ackTimeoutMs } from '../convergence/epoch-acks.js'
-import { movedPredecessor } from '../founding/contacts.js'
-import type { FormationTracker } from '../founding/formation-facts.js'
-import { FOUNDING_REASONS, Founding, type FoundingReason, type Peer } from '../founding/founding.js'
 import {
   type Address,
   compareAddress,
@@ -19,6 +13,12 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../../base/address.js'
+import { type Context, earliest } from '../context/context.js'
+import { announcementOf } from '../convergence/announcement.js'
+import { ackTimeoutMs } from '../convergence/epoch-acks.js'
+import { movedPredecessor } from '../founding/contacts.js'
+import type { FormationTracker } from '../founding/formation-facts.js'
+import { FOUNDING_REASONS, Founding, type FoundingReason, type Peer } from '../founding/founding.js'
 import { differences, digestOf } from '../model/config-check.js'
 import type { Message } from '../model/messages.js'
 import type { Delta, Discovered, JoinRefusal, JoinRequest, MemberEntry } from '../model/model.js'

@@ -4,8 +4,8 @@
  * normally retries as a new incarnation, and one that is `weaklyUp` fails its join.
  */
 
-import { type Context, nextAfter } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { type Context, nextAfter } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import { counts, effectiveStatus, isDownable } from '../state/member-status.js'
 

@@ -4,8 +4,8 @@
  * asks for it to be downed (`down-requests.ts`). Without that option, unreachability alone never fires a watch.
  */
 
-import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../../base/address.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import type { Notice, TerminationCause } from '../model/model.js'
 
 interface Watch {

@@ -9,11 +9,11 @@
  * stop a member behind a partition. So it is only quarantined, and its work stays until it is downed.
  */
 
+import type { Uid } from '../../base/address.js'
 import { type Context, earliest, nextAfter } from '../context/context.js'
 import { isReached } from '../downing/quorum-observation.js'
 import { isQuorumSide } from '../downing/side-quorum.js'
 import type { StableAfterTimer } from '../downing/stable-after.js'
-import type { Uid } from '../../base/address.js'
 import type { MemberEntry, Row } from '../model/model.js'
 import type { Quarantine } from '../reachability/quarantine.js'
 import type { RollCall } from '../reachability/roll-call.js'

@@ -6,8 +6,8 @@
  * buffered, and merged either all together with the confirmation or not at all.
  */
 
-import type { Context } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { Context } from '../context/context.js'
 import type { Delta, MemberEntry } from '../model/model.js'
 
 /** Limit on buffered deltas per member. A downed member normally confirms after its next gossip exchange. */

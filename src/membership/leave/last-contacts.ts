@@ -6,8 +6,8 @@
  * the first such wait is over, it knew of no mark against this side.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { CLOCK_RATE_SHARE, CONTACT_MARGIN_MS, HEARD_AGAIN_AFTER_MS } from './timing.js'
 
 const NEVER = Number.NEGATIVE_INFINITY

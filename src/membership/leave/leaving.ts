@@ -4,10 +4,10 @@
  * Rule numbers such as A4 refer to `docs/internals/rules.md`.
  */
 
+import type { Uid } from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import { shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
-import type { Uid } from '../../base/address.js'
 import type { MemberEntry, TerminationReason } from '../model/model.js'
 import { isSilentLeaver } from '../state/member-status.js'
 import { EXIT_WAIT_MS, LINK_LINGER_MS } from './timing.js'

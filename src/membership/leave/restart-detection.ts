@@ -10,8 +10,8 @@
  *   A *quick* restart is far within that time. A *late* one is only just (`last-contacts.ts`), and counts for less.
  */
 
-import type { Context } from '../context/context.js'
 import { type Address, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import type { Context } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import type { Restart } from '../quorum/voting-members.js'
 import { LastContacts } from './last-contacts.js'

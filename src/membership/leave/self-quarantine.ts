@@ -4,11 +4,11 @@
  * peer's gossiped reachability records, its *rows* (`evaluate`).
  */
 
+import type { Address, Uid } from '../../base/address.js'
 import type { EffectContext } from '../context/context.js'
 import { isQuorumSide } from '../downing/side-quorum.js'
 import type { Joining } from '../join/joining.js'
 import type { ClusterMerge } from '../merge/cluster-merge.js'
-import type { Address, Uid } from '../../base/address.js'
 import type { QuarantineCause, TerminationReason } from '../model/model.js'
 import { endsByQuarantine } from '../state/member-status.js'
 

@@ -10,8 +10,8 @@
  * `model/model.ts`).
  */
 
-import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../../base/address.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { Notice, QuarantinedNode } from '../model/model.js'
 import type { Quarantine } from '../reachability/quarantine.js'

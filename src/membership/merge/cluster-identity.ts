@@ -6,8 +6,7 @@
  * Each `initJoinAck` carries the result of `evidenceFor`, and `dispatch.ts` checks it with `accepts`.
  * Rule numbers such as F5 refer to `docs/internals/rules.md`.
  */
-import type { Context } from '../context/context.js'
-import { configuredSeeds } from '../founding/contacts.js'
+
 import {
   type Address,
   formatAddress,
@@ -16,6 +15,8 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../../base/address.js'
+import type { Context } from '../context/context.js'
+import { configuredSeeds } from '../founding/contacts.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { DiscoveredNode, IdentityEvidence } from '../model/model.js'
 

@@ -21,11 +21,11 @@
  * other (`mutual-removal.ts`).
  */
 
+import { type Address, formatAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import { prepareShutdown, shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { FormationTracker } from '../founding/formation-facts.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
-import { type Address, formatAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { digestOf } from '../model/config-check.js'
 import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from '../model/model.js'
 import { isSameCluster, precedes, shouldYield } from '../state/lineage.js'

@@ -7,9 +7,9 @@
  * seed is a member, every member searches.
  */
 
+import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import { dialledMembers } from '../founding/contacts.js'
-import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { SeedRedial } from './seed-redial.js'
 
 /** The transport stops dialling after a quarantine. The search retries after this time. */

@@ -5,8 +5,8 @@
  * `commands.ts` calls this. A lineage is a cluster's identity and its rank in a merge (`state/lineage.ts`).
  */
 
-import type { Context } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { Context } from '../context/context.js'
 import { nextGeneration } from '../state/lineage.js'
 
 /** Removes all other members that are down or unreachable, at once and without a quorum. */

@@ -12,8 +12,6 @@
  * This class also remembers the addresses of removed members, which `cluster-search.ts` dials.
  */
 
-import { type Context, earliest } from '../context/context.js'
-import { distinct } from '../founding/contacts.js'
 import {
   type Address,
   formatAddress,
@@ -22,6 +20,8 @@ import {
   type Uid,
   type UniqueAddress,
 } from '../../base/address.js'
+import { type Context, earliest } from '../context/context.js'
+import { distinct } from '../founding/contacts.js'
 import { memoized } from '../model/memoized.js'
 import type { MemberEntry, OtherCluster } from '../model/model.js'
 

@@ -2,8 +2,9 @@
  * Predicts from two cluster cards whether one cluster would refuse the members of the other. A cluster that
  * yielded to it would end instead of merging (F5 in `docs/internals/rules.md`).
  */
-import type { Context } from '../context/context.js'
+
 import { formatAddress, type UniqueAddress } from '../../base/address.js'
+import type { Context } from '../context/context.js'
 import { digestOf } from '../model/config-check.js'
 import type { ClusterCard, MemberKey } from '../model/model.js'
 

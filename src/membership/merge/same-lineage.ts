@@ -7,8 +7,8 @@
  * *card*, which `cluster-merge.ts` passes here if it names this cluster but comes from a non-member.
  */
 
-import type { Context } from '../context/context.js'
 import { type Address, sameAddress, type Uid } from '../../base/address.js'
+import type { Context } from '../context/context.js'
 
 /** Gossip about a real joiner arrives within this time. Cards are repeated every 5 s. */
 const SEPARATE_AFTER_MS = 9000

@@ -7,10 +7,10 @@
  * Rule numbers such as F6 refer to `docs/internals/rules.md`.
  */
 
+import { type Address, sameAddress } from '../../base/address.js'
 import type { Context } from '../context/context.js'
 import { isReached } from '../downing/quorum-observation.js'
 import { configuredSeeds, SEED_REDIAL_MS } from '../founding/contacts.js'
-import { type Address, sameAddress } from '../../base/address.js'
 
 export class SeedRedial {
   /** Empty with discovery, which has its own search (`bootstrap/periodic-discovery.ts`). */

@@ -1,3 +1,5 @@
+import { HOST_BYTES_MAX } from '../../base/address.js'
+
 /** The size limits of the membership protocol. Decoders check counts against them before allocating. */
 export const CORE_LIMITS = {
   membersMax: 12_288,
@@ -12,7 +14,7 @@ export const CORE_LIMITS = {
   appVersionBytesMax: 64,
   /** For zone, data centre and host names. Equal to the limit of a Kubernetes label. */
   siteNameBytesMax: 63,
-  hostBytesMax: 255,
+  hostBytesMax: HOST_BYTES_MAX,
   /** An observer may suspect every other member. */
   rowsPerObserverMax: 12_288,
   /** Origins in a version vector: members and tombstones. */

@@ -7,8 +7,8 @@
  * is an expander, so an update reaches N nodes in O(log N) hops over O(K) links per node.
  */
 
-import { sameUids, type UidIndex, uidIndexOf } from '../collections/uid-index.js'
 import type { Uid } from '../../base/address.js'
+import { sameUids, type UidIndex, uidIndexOf } from '../collections/uid-index.js'
 import { RingTopology } from './rings.js'
 
 /** Nodes in one process mostly know the same members, and share their topology. */

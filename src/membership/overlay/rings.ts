@@ -3,9 +3,9 @@
  * identified by slot: their index in uid order. Instances are immutable and shared.
  */
 
-import type { UidIndex } from '../collections/uid-index.js'
 import type { Uid } from '../../base/address.js'
 import { ringPosition } from '../../base/hash.js'
+import type { UidIndex } from '../collections/uid-index.js'
 
 export class RingTopology {
   private readonly uidIndex: UidIndex

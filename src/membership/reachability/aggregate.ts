@@ -17,8 +17,8 @@
  * (a cluster-wide liveness probe), or a confirmed observer hears it (`suspicion-index.ts`).
  */
 
-import type { BadStatus, Confirmed, Verdicts } from '../context/verdicts.js'
 import type { Uid } from '../../base/address.js'
+import type { BadStatus, Confirmed, Verdicts } from '../context/verdicts.js'
 import type { MemberEntry, RowStatus } from '../model/model.js'
 import type { AggregationPolicy } from '../model/settings.js'
 import type { Overlay } from '../overlay/overlay.js'

@@ -3,9 +3,9 @@
  * that the cluster as a whole can reach.
  */
 
+import type { Uid } from '../../base/address.js'
 import { type EffectContext, earliest } from '../context/context.js'
 import type { Verdicts } from '../context/verdicts.js'
-import type { Uid } from '../../base/address.js'
 import type { Member } from '../model/model.js'
 import { degradedLinks } from './aggregate.js'
 import { DEGRADED_AFTER_MS, LINK_SCAN_INTERVAL_MS } from './timing.js'

@@ -7,8 +7,8 @@
  * this node is suspected; otherwise the next roll call would miss the same members again.
  */
 
-import type { EffectContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { EffectContext } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RollCall } from './roll-call.js'
 import { PROBE_ROUND_MS, PROBE_ROUND_MS_MAX } from './timing.js'

@@ -8,8 +8,8 @@
  * `verdict-cache.ts` applies the rule.
  */
 
-import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { earliest, type ReadonlyContext } from '../context/context.js'
 import { OBSERVER_WARM_UP_MS } from './timing.js'
 
 export class LateObservers {

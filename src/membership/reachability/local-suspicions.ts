@@ -6,8 +6,8 @@
  * verdicts.
  */
 
-import { type Context, earliest, nextAfter, type PublishedStatus } from '../context/context.js'
 import type { Address, Uid } from '../../base/address.js'
+import { type Context, earliest, nextAfter, type PublishedStatus } from '../context/context.js'
 import type { MemberEntry, Row } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { FlapDamping } from './flap-damping.js'

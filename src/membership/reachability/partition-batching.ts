@@ -10,8 +10,8 @@
  * limited to the start of the strategy's `stableAfterMs`.
  */
 
-import type { PublishedStatus, ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { PublishedStatus, ReadonlyContext } from '../context/context.js'
 import { PACE } from '../model/pacing.js'
 import type { RollCall } from './roll-call.js'
 import {

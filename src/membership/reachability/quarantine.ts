@@ -4,8 +4,8 @@
  * cluster, including that member.
  */
 
-import type { EffectContext } from '../context/context.js'
 import type { Uid, UniqueAddress } from '../../base/address.js'
+import type { EffectContext } from '../context/context.js'
 import type { QuarantineCause, QuarantinedNode } from '../model/model.js'
 
 export class Quarantine {

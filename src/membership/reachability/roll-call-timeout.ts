@@ -5,8 +5,8 @@
  * own side unreachable.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { LATE_MS, PACE } from '../model/pacing.js'
 import { ASK_DIRECTLY_SHARE, ROUND_TRIP_HOPS } from './timing.js'
 

@@ -16,8 +16,8 @@
  * a link is bad. One that does not becomes unreachable, and both sides see the same partition.
  */
 
-import { type Context, earliest, nextAfter } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { type Context, earliest, nextAfter } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { answerRollCall, openRollCall } from './roll-call-entries.js'

@@ -4,8 +4,8 @@
  * are therefore ignored until they have had time to reconnect and withdraw them.
  */
 
-import type { ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { ReadonlyContext } from '../context/context.js'
 import { SuspicionsBySubject } from './suspicions-by-subject.js'
 import { ROUND_TRIP_HOPS, STALE_OBSERVER_MS } from './timing.js'
 

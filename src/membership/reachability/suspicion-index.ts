@@ -4,8 +4,8 @@
  * their slot in the topology, so that a thousand are evaluated in under a millisecond.
  */
 
-import type { BadStatus } from '../context/verdicts.js'
 import type { Uid } from '../../base/address.js'
+import type { BadStatus } from '../context/verdicts.js'
 import { memoized } from '../model/memoized.js'
 import type { MemberEntry } from '../model/model.js'
 import type { RingTopology } from '../overlay/rings.js'

@@ -2,8 +2,8 @@
  * Lookups over the `unreachable` rows: which observers suspect which members. Valid for one `rowsVersion`.
  */
 
-import type { PublishedStatus, ReadonlyContext } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import type { PublishedStatus, ReadonlyContext } from '../context/context.js'
 
 /** If this node suspects more than this fraction of its subjects, it may be in a partition. */
 const PARTITION_SHARE = 0.15

@@ -7,9 +7,9 @@
  * member.
  */
 
+import type { Uid } from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import type { Verdicts } from '../context/verdicts.js'
-import type { Uid } from '../../base/address.js'
 import type { RingTopology } from '../overlay/rings.js'
 import { computeVerdicts } from './aggregate.js'
 import { LateObservers } from './late-observers.js'

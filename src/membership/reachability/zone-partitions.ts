@@ -4,8 +4,8 @@
  * are informational: no decision depends on them.
  */
 
-import { type EffectContext, earliest } from '../context/context.js'
 import type { Uid } from '../../base/address.js'
+import { type EffectContext, earliest } from '../context/context.js'
 import type { Member } from '../model/model.js'
 import { type Zone, type ZonePair, zonesOf } from '../model/zones.js'
 import { ZONE_BATCH_MS } from './timing.js'

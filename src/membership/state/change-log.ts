@@ -9,8 +9,8 @@
  * bare stamp, and `settled` marks a member as committed (`committed-members.ts`).
  */
 
-import { type Column, capacityFor, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
 import type { Uid } from '../../base/address.js'
+import { type Column, capacityFor, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
 
 export const ITEM_KINDS = [
   'member',

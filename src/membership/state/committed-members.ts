@@ -7,9 +7,9 @@
  * (`quorum/voting-members.ts`).
  */
 
+import type { Uid } from '../../base/address.js'
 import { EntryTable } from '../collections/entry-table.js'
 import type { Slots } from '../collections/slots.js'
-import type { Uid } from '../../base/address.js'
 
 type Stamp = readonly [origin: Uid, seq: number]
 

@@ -1,7 +1,7 @@
 /** Statistics over the current (not removed) members, computed once per member set. */
 
-import { sharedCache } from '../collections/shared-caches.js'
 import { compareAddress, type Uid } from '../../base/address.js'
+import { sharedCache } from '../collections/shared-caches.js'
 import { memoized } from '../model/memoized.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 import { effectiveStatus } from './member-status.js'

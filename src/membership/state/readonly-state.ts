@@ -1,6 +1,7 @@
 /** The replicated state without its mutators, for components that only read it. */
-import type { SlotMap } from '../collections/slot-map.js'
+
 import type { Uid } from '../../base/address.js'
+import type { SlotMap } from '../collections/slot-map.js'
 import type { Digest, MemberEntry, MetadataEntry, PresenceEntry, RowsEntry } from '../model/model.js'
 import type { ChangeLog } from './change-log.js'
 import type { CommittedMembers } from './committed-members.js'

@@ -8,12 +8,12 @@
  * or below the floor was removed or is too old to join, so it stays out at no cost in memory.
  */
 
+import { type Address, NO_UID, type Uid } from '../../base/address.js'
+import { VectorDigest } from '../../base/hash.js'
 import { EntryTable } from '../collections/entry-table.js'
 import { noteMembersChanged } from '../collections/shared-caches.js'
 import { Slots } from '../collections/slots.js'
-import { type Address, NO_UID, type Uid } from '../../base/address.js'
 import { hasOnlyRows, stamped } from '../model/entry-factories.js'
-import { VectorDigest } from '../../base/hash.js'
 import type {
   Broadcast,
   BroadcastsEntry,

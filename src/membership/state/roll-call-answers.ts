@@ -7,9 +7,10 @@
  * same members. If they do not, gossip is about to change that. The sender then renumbers its bitmaps and
  * sends them again.
  */
-import { type UidIndex, uidIndexOf } from '../collections/uid-index.js'
+
 import type { Uid } from '../../base/address.js'
 import { mix } from '../../base/hash.js'
+import { type UidIndex, uidIndexOf } from '../collections/uid-index.js'
 import { CORE_LIMITS } from '../model/limits.js'
 import type { AnswerBitmap, AnswerBitmaps } from '../model/messages.js'
 import type { CountedMembers } from './member-counts.js'

@@ -4,8 +4,8 @@
  * find the changes that each lacks (`deltas.ts`).
  */
 
-import { type Column, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
 import { NO_UID, type Uid } from '../../base/address.js'
+import { type Column, reindexed, type SlotMove, type Slots } from '../collections/slots.js'
 
 /** Read access to a version vector, either this node's or a peer's. */
 export interface VectorLookup {

@@ -3,10 +3,10 @@
  * it. The I/O layer turns them into text.
  */
 
+import { compareAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { earliest, type ReadonlyContext } from '../context/context.js'
 import type { DowningDriver } from '../downing/driver.js'
 import type { Admission } from '../join/admission.js'
-import { compareAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import type {
   Blocker,
   ClusterState,

@@ -4,6 +4,7 @@
  * zones, convergence.
  */
 
+import type { Uid } from '../../base/address.js'
 import { SlotMap } from '../collections/slot-map.js'
 import { type Context, earliest, type ReadonlyContext } from '../context/context.js'
 import { memberView } from '../context/member-view.js'
@@ -11,7 +12,6 @@ import { shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { Epochs } from '../convergence/epochs.js'
 import type { SelfFence } from '../fencing/self-fence.js'
 import type { ClusterMerge } from '../merge/cluster-merge.js'
-import type { Uid } from '../../base/address.js'
 import type { Blocker, ClusterEvent, ClusterState, Member, MemberStatus, RowStatus } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
 import { DegradedLinks } from '../reachability/degraded-links.js'

@@ -5,13 +5,13 @@
  */
 
 import type { Uid } from '../../base/address.js'
-import { CORE_LIMITS } from '../../membership/model/limits.js'
-import type { Member } from '../../membership/model/model.js'
-import { isInService } from '../../membership/model/serving.js'
 import { flag, integer, text } from '../../base/options/checks.js'
 import { synchronous } from '../../base/options/predicate.js'
 import { Cancellation } from '../../base/options/signals.js'
 import { ShortLivedMap } from '../../base/platform/short-lived-map.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
+import type { Member } from '../../membership/model/model.js'
+import { isInService } from '../../membership/model/serving.js'
 import { bytesFor, type Payload } from '../bytes.js'
 import { callCheck, copyOptions } from '../call-options.js'
 import { readAnswer, typeOf } from '../codecs/message-type.js'

@@ -3,9 +3,9 @@
  * call is canceled or this node closes first.
  */
 import type { Uid } from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
 import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../base/errors.js'
 import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import type { Member } from '../../membership/model/model.js'
 import { abortedError, about, peerText, UnsentError, unreachableError } from '../failures.js'
 import type { Answer, Answers, Silence, SilenceReason } from './answers.js'
 

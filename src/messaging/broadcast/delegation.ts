@@ -7,10 +7,10 @@
  * direct request.
  */
 import type { Uid } from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
 import { isSkeinError } from '../../base/errors.js'
 import { Deadline } from '../../base/time/deadlines.js'
 import { queueMicrotask } from '../../base/time/unfaked.js'
+import type { Member } from '../../membership/model/model.js'
 import { QUESTION_FIELDS } from '../../wire/previous-release.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
 import { abortedError, about, isRefusal, remoteFailure, timeoutError } from '../failures.js'

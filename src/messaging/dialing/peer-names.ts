@@ -3,13 +3,7 @@
  * has found the process. An association is dialled at one name, and keeps the others for when that one fails. A
  * process without a name has a placeholder address.
  */
-import {
-  type Address,
-  addressKey,
-  isDialable,
-  placeholderAddress,
-  sameAddress,
-} from '../../base/address.js'
+import { type Address, addressKey, isDialable, placeholderAddress, sameAddress } from '../../base/address.js'
 import type { Association } from '../../transport/data/association.js'
 import type { Topic } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'

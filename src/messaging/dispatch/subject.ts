@@ -2,9 +2,10 @@
  * Finds the application's names in a message whose topic all units or all publications share. Interceptors and traces
  * read them from the bytes that the receiver acts on, so a sender cannot state other ones.
  */
-import { SHARD_SIGN } from '../../membership/model/shard-sign.js'
+
 import { processWide } from '../../base/platform/process-wide.js'
 import { readName } from '../../base/platform/utf8.js'
+import { SHARD_SIGN } from '../../membership/model/shard-sign.js'
 import { DATA_LIMITS } from '../../transport/limits.js'
 import { isBytes, type Payload } from '../bytes.js'
 import { PUBLISHED_TOPIC, UNIT_TOPIC } from './topic-names.js'

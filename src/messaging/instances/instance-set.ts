@@ -1,17 +1,11 @@
 /** The instances behind one value of `targets`, presented to routers as the members of a cluster. */
 import { isIP } from 'node:net'
-import {
-  type Address,
-  addressKey,
-  compareAddress,
-  formatAddress,
-  type Uid,
-} from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
-import { notesOf } from '../../discovery/endpoint-notes.js'
+import { type Address, addressKey, compareAddress, formatAddress, type Uid } from '../../base/address.js'
 import { isSkeinError, SkeinError } from '../../base/errors.js'
 import type { Logger } from '../../base/options/types.js'
 import { Deadline } from '../../base/time/deadlines.js'
+import { notesOf } from '../../discovery/endpoint-notes.js'
+import type { Member } from '../../membership/model/model.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { about } from '../failures.js'
 import { HeldCalls } from '../routing/held-calls.js'

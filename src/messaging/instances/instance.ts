@@ -1,7 +1,7 @@
 /** The state of one address of a transport's routers. `instance-table.ts` has the logic. */
 import { type Address, formatAddress, type Uid } from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
 import type { Deadline } from '../../base/time/deadlines.js'
+import type { Member } from '../../membership/model/model.js'
 
 export interface OwnAddresses {
   readonly advertised: Address

@@ -8,9 +8,9 @@
  */
 import { isIP } from 'node:net'
 import { type Address, addressKey, sameAddress, type Uid } from '../../base/address.js'
-import { systemLookup } from '../../discovery/system-lookup.js'
 import { inCleanContext } from '../../base/platform/async-context.js'
 import { Deadline } from '../../base/time/deadlines.js'
+import { systemLookup } from '../../discovery/system-lookup.js'
 import { BalancedInstances, type BalancedPorts } from './balanced-instances.js'
 import type { Incarnation, Instance } from './instance.js'
 import { SAMPLE_LIMITS } from './limits.js'

@@ -1,7 +1,7 @@
 /** Applies what a discovery says about its addresses: their SRV priorities and readiness, and that the service has gone. */
 import { type Address, addressKey, type Uid } from '../../base/address.js'
-import { notesOf } from '../../discovery/endpoint-notes.js'
 import { Deadline } from '../../base/time/deadlines.js'
+import { notesOf } from '../../discovery/endpoint-notes.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { Instance } from './instance.js'
 import { INSTANCE_LIMITS } from './limits.js'

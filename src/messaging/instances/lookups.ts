@@ -3,13 +3,13 @@
  * good list in use: heartbeats show which of those instances still exist.
  */
 import type { Address } from '../../base/address.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import { Deadline } from '../../base/time/deadlines.js'
+import { backoffMs } from '../../base/time/delays.js'
 import { readContactPoint } from '../../discovery/contact-points.js'
 import { type ContactPoint, type Discovery, DiscoveryError } from '../../discovery/discovery.js'
 import { notesOf, terminatingOf, withNotes } from '../../discovery/endpoint-notes.js'
 import { NoAddressError } from '../../discovery/system-lookup.js'
-import { inCleanContext } from '../../base/platform/async-context.js'
-import { Deadline } from '../../base/time/deadlines.js'
-import { backoffMs } from '../../base/time/delays.js'
 import { textOf } from '../failures.js'
 import { INSTANCE_LIMITS as LIMITS } from './limits.js'
 

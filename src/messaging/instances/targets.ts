@@ -1,12 +1,12 @@
 /** Validates the arguments of a transport's `router`, and expresses each kind of target as a discovery. */
 import { isIP } from 'node:net'
 import { type Address, addressKey, formatAddress } from '../../base/address.js'
-import { type Discovery, discoveryOption } from '../../discovery/discovery.js'
-import { staticDiscovery } from '../../discovery/static.js'
-import { systemLookup } from '../../discovery/system-lookup.js'
 import { address, addressList, endpoint } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import type { AddressOption } from '../../base/options/types.js'
+import { type Discovery, discoveryOption } from '../../discovery/discovery.js'
+import { staticDiscovery } from '../../discovery/static.js'
+import { systemLookup } from '../../discovery/system-lookup.js'
 import type { RouterOptions } from '../routing/router-options.js'
 import { INSTANCE_LIMITS } from './limits.js'
 

@@ -2,8 +2,9 @@
  * Keeps the calls of one topic or entity in order across both lanes. Only the sender takes part, and only from a
  * large message until the peer has handled it. See "Order across the lanes" in docs/internals/data-lanes.md.
  */
-import { SHARD_SIGN } from '../../membership/model/shard-sign.js'
+
 import { type Linked, LinkedList } from '../../base/platform/linked-list.js'
+import { SHARD_SIGN } from '../../membership/model/shard-sign.js'
 import type { DataLane } from '../../transport/transport.js'
 import { DATA_OVERHEAD_BYTES, DataKind, Lane } from '../../wire/data-frame.js'
 import { reportedTopic } from '../dispatch/dead-letters.js'

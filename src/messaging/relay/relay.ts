@@ -4,9 +4,9 @@
  * query and to tunnel.
  */
 import { isUid, type Uid } from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
 import { isSkeinError } from '../../base/errors.js'
 import { Deadline } from '../../base/time/deadlines.js'
+import type { Member } from '../../membership/model/model.js'
 import { isDataLane } from '../../transport/data/association.js'
 import type { DataLane } from '../../transport/transport.js'
 import { RELAY_TOPIC } from '../dispatch/topics.js'

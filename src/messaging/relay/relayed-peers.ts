@@ -7,10 +7,10 @@
  */
 
 import type { Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { memberByUid } from '../../membership/model/member-index.js'
 import type { Member } from '../../membership/model/model.js'
 import { canServe } from '../../membership/model/serving.js'
-import { Deadline } from '../../base/time/deadlines.js'
 import type { RelayMonitor } from '../../transport/data/data-plane-ports.js'
 import type { DataLane } from '../../transport/transport.js'
 import type { MessagingEndpoint } from '../endpoint.js'

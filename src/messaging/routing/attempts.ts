@@ -1,7 +1,7 @@
 /** Combines the failed attempts of a routed request into one error. */
 
-import type { Member } from '../../membership/model/model.js'
 import { isSkeinError, SkeinError } from '../../base/errors.js'
+import type { Member } from '../../membership/model/model.js'
 import { about } from '../failures.js'
 import { ROUTING_LIMITS } from './limits.js'
 import { retryRule } from './retry-rules.js'

@@ -1,6 +1,7 @@
 /** The dependencies of routers. Members, clients and the service registry all get them from `routerPorts`. */
-import type { Member } from '../../membership/model/model.js'
+
 import type { SkeinError } from '../../base/errors.js'
+import type { Member } from '../../membership/model/model.js'
 import { queryHandler } from '../dispatch/handler-reports.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import { about } from '../failures.js'

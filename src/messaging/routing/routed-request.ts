@@ -1,7 +1,8 @@
 /** The attempts of one routed request, from the choice of its first member to its outcome. */
+
+import { currentContext, type SavedContext } from '../../base/platform/async-context.js'
 import type { Handled } from '../../membership/model/handled.js'
 import type { Member } from '../../membership/model/model.js'
-import { currentContext, type SavedContext } from '../../base/platform/async-context.js'
 import type { Payload } from '../bytes.js'
 import { checkAnswer, type MessageType } from '../codecs/message-type.js'
 import { WRITTEN } from '../requests/outbound-requests.js'

@@ -1,11 +1,11 @@
 /** The options of routers and routed calls, and their validation. Times are in milliseconds. */
 
-import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { optionsObject } from '../../base/options/argument.js'
 import { type Check, flag, integer, oneOf, real, text } from '../../base/options/checks.js'
 import { InvalidOptionError, refusal } from '../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../base/options/reader.js'
 import type { Resolved } from '../../base/options/types.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { callCheck, REQUEST_NAMES, SEND_NAMES, STREAM_NAMES } from '../call-options.js'
 import type { RequestOptions, SendOptions, StreamOptions } from '../types.js'
 import { ROUTING_LIMITS as LIMITS } from './limits.js'

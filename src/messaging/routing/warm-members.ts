@@ -3,8 +3,8 @@
  * members by its own hash, so the connections of many nodes spread evenly, and few move when members change.
  */
 import type { Uid } from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
 import { Deadline } from '../../base/time/deadlines.js'
+import type { Member } from '../../membership/model/model.js'
 import { hashText, weightOf } from './hash.js'
 import { WARM_LIMITS as LIMITS } from './limits.js'
 import type { Routee } from './routee.js'

@@ -1,10 +1,10 @@
 /** `shutdown()` of a transport without a cluster: it notifies routers, and runs a member's drain. */
 import { needsAction } from '../../base/options/default-logger.js'
-import { silent } from '../../transport/network-options.js'
 import type { Logger } from '../../base/options/types.js'
 import { OneTimer, type ShellClock } from '../../base/time/clock.js'
 import { Deferred } from '../../base/time/deferred.js'
 import { sleep } from '../../base/time/delays.js'
+import { silent } from '../../transport/network-options.js'
 import { callTimeout } from '../check-options.js'
 import { RESERVED_TOPICS } from '../dispatch/topics.js'
 import type { MessagingEndpoint } from '../endpoint.js'

@@ -1,24 +1,42 @@
 /** `connectCluster`: validates a client's options, starts it and waits for its first member list. */
-import { SeedOutcomes } from '../../cluster/lifecycle/join-failure.js'
-import { systemSources } from '../../cluster/lifecycle/sources.js'
+
 import { type Address, formatAddress } from '../../base/address.js'
-import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { SkeinError } from '../../base/errors.js'
-import { callTimeout } from '../../messaging/check-options.js'
-import { planTransport } from '../create-transport.js'
 import { abortSignal, address, addressList, isUnspecified, text } from '../../base/options/checks.js'
-import { readAdmission } from '../../transport/network-options.js'
-import { refuseOpenListener } from '../../transport/open-listener.js'
 import { namesOf, Reader } from '../../base/options/reader.js'
 import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import type { AddressInput, AddressListInput } from '../../base/options/types.js'
 import { systemClock } from '../../base/time/clock.js'
+import { SeedOutcomes } from '../../cluster/lifecycle/join-failure.js'
+import { systemSources } from '../../cluster/lifecycle/sources.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
+import { callTimeout } from '../../messaging/check-options.js'
+import type { ClusterClient } from '../../operate/client/client.js'
 import { DIAL_DEFAULTS } from '../../transport/defaults.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { createNetTransport } from '../../transport/net/net-transport.js'
-import type { ClusterClient, ConnectOptions } from '../../operate/client/client.js'
+import { readAdmission } from '../../transport/network-options.js'
+import { refuseOpenListener } from '../../transport/open-listener.js'
+import { type CreateTransportOptions, planTransport } from '../create-transport.js'
 import { CLIENT_LIMITS } from './limits.js'
 import { type ClientEnvironment, LiveClient } from './live-client.js'
 import { hostOfCertificate, hostTowards } from './local-address.js'
+
+export interface ConnectOptions
+  extends Omit<CreateTransportOptions, 'name' | 'listen' | 'heartbeat' | 'setup' | 'management'> {
+  /** The cluster name. */
+  readonly name: string
+  /** The addresses of 1 to 64 members, under any host name that reaches them. One must respond. */
+  readonly contacts: AddressListInput
+  /** Members may connect here to restore a connection. Default: a free port on the route to the contacts. */
+  readonly listen?: AddressInput | undefined
+  /** The zone of this process, for the `preferZone` option of routers. Default: none. */
+  readonly zone?: string | undefined
+  /** How long to wait for the first member list, in milliseconds. Default: 10,000. */
+  readonly timeoutMs?: number | undefined
+  /** Aborts the connection attempt with `ERR_SKEIN_ABORTED`. */
+  readonly signal?: AbortSignal | undefined
+}
 
 const KNOWN = namesOf<ConnectOptions>({
   name: true,

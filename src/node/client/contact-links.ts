@@ -3,8 +3,9 @@
  * other. While the client searches for a contact, its member list may be out of date. A contact address then
  * accepts any incarnation, and so does the address of a member that has been replaced.
  */
-import { type LinkLayer, LinkRefs } from '../../cluster/lifecycle/link-refs.js'
+
 import { type Address, formatAddress } from '../../base/address.js'
+import { type LinkLayer, LinkRefs } from '../../cluster/lifecycle/link-refs.js'
 
 export class ContactLinks {
   readonly #contacts: readonly Address[]

@@ -3,14 +3,14 @@
  * the contact fails, leaves or may be on the minority side of a partition.
  */
 
-import { VIEW, VIEW_TOPIC, type View } from '../../cluster/client-views.js'
 import type { Uid } from '../../base/address.js'
-import { isInService } from '../../membership/model/serving.js'
 import { isSkeinError } from '../../base/errors.js'
-import { peerText, textOf } from '../../messaging/failures.js'
-import type { Sender } from '../../messaging/messaging.js'
 import type { ShellClock } from '../../base/time/clock.js'
 import { sleep } from '../../base/time/delays.js'
+import { VIEW, VIEW_TOPIC, type View } from '../../cluster/client-views.js'
+import { isInService } from '../../membership/model/serving.js'
+import { peerText, textOf } from '../../messaging/failures.js'
+import type { Sender } from '../../messaging/messaging.js'
 import { decode } from '../../wire/json.js'
 import { CLIENT_LIMITS as LIMITS } from './limits.js'
 

@@ -1,14 +1,26 @@
 /** Implements `ClusterClient`: messaging to the members that a `Follower` reports. */
 
 import { type InspectOptions, inspect } from 'node:util'
+import type { Address, Uid } from '../../base/address.js'
+import { SkeinError } from '../../base/errors.js'
+import { listenerMethod, refuseOptions } from '../../base/options/argument.js'
+import { abortSignal } from '../../base/options/checks.js'
+import { DefaultLogger } from '../../base/options/default-logger.js'
+import { synchronous } from '../../base/options/predicate.js'
+import { Reader } from '../../base/options/reader.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import { refuseUnknownEvent } from '../../base/options/spelling.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import { Deadline } from '../../base/time/deadlines.js'
+import { sleep } from '../../base/time/delays.js'
+import { nextTick } from '../../base/time/unfaked.js'
 import { NodeCertificates, warnOfCertificate } from '../../cluster/diagnostics/node-certificates.js'
 import type { NodeSources } from '../../cluster/lifecycle/sources.js'
 import { findMember, type NodeReference } from '../../cluster/messaging/member-lookup.js'
 import type { WaitOptions } from '../../cluster/waits.js'
-import type { Address, Uid } from '../../base/address.js'
 import type { Member } from '../../membership/model/model.js'
 import { isInService } from '../../membership/model/serving.js'
-import { SkeinError } from '../../base/errors.js'
 import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
 import { callTimeout } from '../../messaging/check-options.js'
@@ -40,20 +52,13 @@ import {
 } from '../../messaging/routing/router-options.js'
 import { SHUTDOWN_LIMITS } from '../../messaging/shutdown/limits.js'
 import { deliverQueued, ownRequests } from '../../messaging/shutdown/own-calls.js'
-import type { TransportPlan } from '../create-transport.js'
-import { listenerMethod, refuseOptions } from '../../base/options/argument.js'
-import { abortSignal } from '../../base/options/checks.js'
-import { DefaultLogger } from '../../base/options/default-logger.js'
-import { synchronous } from '../../base/options/predicate.js'
-import { Reader } from '../../base/options/reader.js'
-import { forgetAbort, whenAborted } from '../../base/options/signals.js'
-import { refuseUnknownEvent } from '../../base/options/spelling.js'
-import { inCleanContext } from '../../base/platform/async-context.js'
-import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../../services/units/sharding/proxy.js'
-import type { ShellClock } from '../../base/time/clock.js'
-import { Deadline } from '../../base/time/deadlines.js'
-import { sleep } from '../../base/time/delays.js'
-import { nextTick } from '../../base/time/unfaked.js'
+import type { ClientEvent, ClusterClient } from '../../operate/client/client.js'
+import { OBSERVED_CLIENT, type ObservedClient } from '../../operate/client/observed-client.js'
+import {
+  openProxy,
+  type ShardedProxy,
+  type ShardedProxyOptions,
+} from '../../services/units/sharding/proxy.js'
 import type {
   CertificateOptions,
   PeerStatus,
@@ -62,11 +67,10 @@ import type {
   TransportEvent,
   TransportIdentity,
 } from '../../transport/transport.js'
-import type { ClientEvent, ClusterClient } from '../../operate/client/client.js'
+import type { TransportPlan } from '../create-transport.js'
 import { ContactLinks } from './contact-links.js'
 import { Follower } from './follower.js'
 import { CLIENT_LIMITS } from './limits.js'
-import { OBSERVED_CLIENT, type ObservedClient } from '../../operate/client/observed-client.js'
 import { isInUse, PauseRecovery } from './pause-recovery.js'
 import { ShardRouter } from './shard-router.js'
 

@@ -9,6 +9,10 @@
  */
 
 import { isSkeinError } from '../../base/errors.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import { Deferred } from '../../base/time/deferred.js'
+import { waitAtMost } from '../../base/time/delays.js'
 import { type CallOptions, copyOptions } from '../../messaging/call-options.js'
 import { callTimeout } from '../../messaging/check-options.js'
 import { askTyped } from '../../messaging/codecs/message-type.js'
@@ -17,10 +21,6 @@ import type { AnyTopic } from '../../messaging/messenger.js'
 import { UNMEASURED } from '../../messaging/metering/call-meter.js'
 import type { PeerLink } from '../../messaging/peers/peer-link.js'
 import { type CallDefaults, resolveCall } from '../../messaging/requests/parent.js'
-import { forgetAbort, whenAborted } from '../../base/options/signals.js'
-import type { ShellClock } from '../../base/time/clock.js'
-import { Deferred } from '../../base/time/deferred.js'
-import { waitAtMost } from '../../base/time/delays.js'
 import { DataKind } from '../../wire/data-frame.js'
 import { CLIENT_LIMITS } from './limits.js'
 

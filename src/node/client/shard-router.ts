@@ -3,17 +3,17 @@
  * asks the client's contact for new ones when a proxy opens and while messages wait.
  */
 
+import type { Logger } from '../../base/options/types.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { textOf } from '../../messaging/failures.js'
 import type { DeadLetter } from '../../messaging/messaging.js'
 import { type CallMeter, METER } from '../../messaging/metering/call-meter.js'
-import type { Logger } from '../../base/options/types.js'
+import type { ClusterClient } from '../../operate/client/client.js'
 import type { DirectoryRecord } from '../../services/directory/directory.js'
 import type { Hindrance } from '../../services/units/delivery/errors.js'
 import { type ProxyRuntime, UnitMessages } from '../../services/units/delivery/unit-proxy.js'
 import { recordedShardCount } from '../../services/units/sharding/shard-count.js'
 import { LOCATIONS_TOPIC, readShardLocations } from '../../services/units/sharding/shard-locations.js'
-import type { ShellClock } from '../../base/time/clock.js'
-import type { ClusterClient } from '../../operate/client/client.js'
 import { CLIENT_LIMITS } from './limits.js'
 
 export class ShardRouter {

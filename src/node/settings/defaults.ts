@@ -1,7 +1,8 @@
 /** Merges the settings from the environment, field by field, into the options that a program has in its code. */
-import { recipeOf } from '../../cluster/options/strategy-recipes.js'
+
 import { SkeinError } from '../../base/errors.js'
 import { warnOfSetting } from '../../base/options/setting-warning.js'
+import { recipeOf } from '../../cluster/options/strategy-recipes.js'
 import type { JoinOptions } from '../join-options.js'
 import { downingOf } from './downing.js'
 import { defined, variableOf } from './kinds.js'

@@ -1,9 +1,10 @@
 /** Reads a node's options from `SKEIN_*` variables, for `optionsFromEnv` and `skein agent --from-env`. */
-import { OPTION_NAMES } from '../../cluster/options/resolve.js'
+
 import { isSkeinError, SkeinError } from '../../base/errors.js'
 import { checkOptions } from '../../base/options/argument.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { warnOfSetting } from '../../base/options/setting-warning.js'
+import { OPTION_NAMES } from '../../cluster/options/resolve.js'
 import { checkServerTls, checkTls } from '../../transport/tls-options.js'
 import type { CreateTransportOptions } from '../create-transport.js'
 import type { JoinOptions } from '../join-options.js'

@@ -1,7 +1,7 @@
 /** Builds the management and bootstrap options from flags or environment variables. */
 
-import type { BootstrapOptions } from '../../discovery/bootstrap/options.js'
 import { aggregateDiscovery } from '../../discovery/aggregate.js'
+import type { BootstrapOptions } from '../../discovery/bootstrap/options.js'
 import type { ManagementOptions } from '../../operate/management/options.js'
 import type { ValuesOf } from './kinds.js'
 import type { MANAGEMENT_SETTINGS } from './table.js'

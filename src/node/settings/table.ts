@@ -2,9 +2,10 @@
  * The node settings that have both a flag and a variable, in the order of `skein agent --help`. A row gives
  * the flag, the variable and the type: `nodeId` is `--node-id` and `SKEIN_NODE_ID`.
  */
-import { DOWNING_NAMES } from '../../membership/downing/by-name.js'
-import type { Discovery } from '../../discovery/discovery.js'
+
 import { splitList } from '../../base/options/checks.js'
+import type { Discovery } from '../../discovery/discovery.js'
+import { DOWNING_NAMES } from '../../membership/downing/by-name.js'
 import { DISCOVERY_SYNTAX, parseDiscovery } from './discovery.js'
 import {
   BOOLEANS,

@@ -14,6 +14,8 @@ import '../../base/platform/node-version.js'
 import { optionsCheck } from '../../base/options/argument.js'
 import { integer } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { RealClock } from '../../base/time/virtual-clock.js'
+import type { End, LatencyRange, WayOptions } from '../../transport/memory/link-faults.js'
 import { checkLatency, readPlan, TEST_LIMITS } from '../test-cluster/options.js'
 import type {
   AdvanceOptions,
@@ -26,8 +28,6 @@ import type {
 } from '../test-cluster/test-cluster.js'
 import { type TestNetwork, testNetwork } from '../test-cluster/test-network.js'
 import { VirtualCluster } from '../test-cluster/virtual-cluster.js'
-import { RealClock } from '../../base/time/virtual-clock.js'
-import type { End, LatencyRange, WayOptions } from '../../transport/memory/link-faults.js'
 
 export type { Arbiter } from '../../cluster/lease/arbiter.js'
 export { memoryArbiter } from '../../cluster/lease/memory-arbiter.js'

@@ -12,10 +12,11 @@ export type { RouterTarget, TransportRouterOptions } from '../../messaging/insta
 export type { MessageTransport } from '../../messaging/message-transport.js'
 export { copyBytes } from '../../messaging/messaging.js'
 export type { Router } from '../../messaging/routing/router.js'
-export type { TransportClosed, TransportShutdownOptions } from '../../messaging/shutdown/transport-shutdown.js'
+export type {
+  TransportClosed,
+  TransportShutdownOptions,
+} from '../../messaging/shutdown/transport-shutdown.js'
 export type { HandlerContext } from '../../messaging/types.js'
-export { type CreateTransportOptions, createTransport } from '../create-transport.js'
-export type { TransportFactory } from '../../base/options/types.js'
 export type {
   BadInputReason,
   CertificateFault,
@@ -33,7 +34,9 @@ export type {
   Transport,
   TransportCounters,
   TransportEvent,
+  TransportFactory,
   TransportKind,
   TransportOptions,
   WhyNotUnix,
 } from '../../transport/transport.js'
+export { type CreateTransportOptions, createTransport } from '../create-transport.js'

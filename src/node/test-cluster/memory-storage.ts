@@ -1,7 +1,9 @@
 /** The in-memory disk of a test machine. A crashed process cannot write, so its cleanup code persists nothing. */
+
+import { SkeinError } from '../../base/errors.js'
+import { Deferred } from '../../base/time/deferred.js'
 import type { LastMembersStore } from '../../cluster/founding/last-members.js'
 import type { LastMember } from '../../membership/model/settings.js'
-import { SkeinError } from '../../base/errors.js'
 import type { ServiceDisk } from '../../services/assembly/services.js'
 import {
   type DiskAccess,
@@ -10,7 +12,6 @@ import {
 } from '../../services/snapshots/disk/memory-backend.js'
 import { type OnFault, WriteMonitor } from '../../services/storage/faults.js'
 import type { Register, StoragePart } from '../../services/storage/storage.js'
-import { Deferred } from '../../base/time/deferred.js'
 import type { DiskFault } from './test-cluster.js'
 
 const REGISTER_KEY = 'register'

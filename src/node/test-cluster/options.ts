@@ -1,12 +1,12 @@
 /** The limits and option checks of a test cluster. `joinCluster` validates the options of each node. */
 
-import { OPTION_NAMES } from '../../cluster/options/resolve.js'
-import { refuseMisplacedOptions } from '../misplaced-options.js'
 import { checkOptions } from '../../base/options/argument.js'
 import { callable, integer, real } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../base/options/reader.js'
+import { OPTION_NAMES } from '../../cluster/options/resolve.js'
 import type { LatencyRange } from '../../transport/memory/link-faults.js'
+import { refuseMisplacedOptions } from '../misplaced-options.js'
 import type { OfSockets, TestClusterOptions, TestNodeOptions } from './test-cluster.js'
 
 export const TEST_LIMITS = {

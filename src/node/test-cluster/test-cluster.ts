@@ -1,7 +1,8 @@
 /** The public types of `testCluster`. */
+
+import type { LatencyRange, WayOptions } from '../../transport/memory/link-faults.js'
 import type { JoinOptions } from '../join-cluster.js'
 import type { Cluster } from '../skein-node.js'
-import type { LatencyRange, WayOptions } from '../../transport/memory/link-faults.js'
 import type { TestNetwork } from './test-network.js'
 
 /** The options that need real sockets. */

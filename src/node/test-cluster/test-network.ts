@@ -2,9 +2,9 @@
 
 import { checkOptions } from '../../base/options/argument.js'
 import { real } from '../../base/options/checks.js'
-import type { TransportFactory } from '../../base/options/types.js'
 import type { LatencyRange } from '../../transport/memory/link-faults.js'
 import { MemoryNetwork, type MemoryNetworkOptions } from '../../transport/memory/memory-network.js'
+import type { TransportFactory } from '../../transport/transport.js'
 import { checkLatency } from './options.js'
 
 /** The methods that only transports use. */

@@ -3,17 +3,17 @@
  * `VirtualCluster` starts it. It runs a real node, with a pausable clock and an in-memory network and disk.
  */
 
-import type { NodeSources } from '../../cluster/lifecycle/sources.js'
 import { type Address, sameAddress } from '../../base/address.js'
-import { CORE_LIMITS } from '../../membership/model/limits.js'
-import { type JoinOptions, joinWithDependencies } from '../join-cluster.js'
-import type { Cluster, SkeinNode } from '../skein-node.js'
 import { addressList, callable, text } from '../../base/options/checks.js'
 import type { Logger } from '../../base/options/types.js'
 import type { AtExit, ExitSteps } from '../../base/platform/process-exit.js'
+import { Deferred } from '../../base/time/deferred.js'
+import type { NodeSources } from '../../cluster/lifecycle/sources.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { FaultFeed } from '../../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../../services/storage/limits.js'
-import { Deferred } from '../../base/time/deferred.js'
+import { type JoinOptions, joinWithDependencies } from '../join-cluster.js'
+import type { Cluster, SkeinNode } from '../skein-node.js'
 import type { DiskInMemory } from './memory-storage.js'
 import { ProcessClock } from './process-clock.js'
 import type { TestCluster, TestNodeOptions } from './test-cluster.js'

@@ -1,14 +1,15 @@
 /** Implements `TestCluster`: manages simulated machines and processes, and injects faults. */
-import { seededSources } from '../../cluster/lifecycle/sources.js'
+
 import { type Address, sameAddress } from '../../base/address.js'
-import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { SkeinError } from '../../base/errors.js'
-import type { Cluster } from '../skein-node.js'
 import { integer, oneOf } from '../../base/options/checks.js'
 import { DefaultLogger } from '../../base/options/default-logger.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { createRandom, forkRandom } from '../../base/time/random.js'
+import { seededSources } from '../../cluster/lifecycle/sources.js'
+import { CORE_LIMITS } from '../../membership/model/limits.js'
 import type { WayOptions } from '../../transport/memory/link-faults.js'
+import type { Cluster } from '../skein-node.js'
 import { advanceUntil } from './advance-until.js'
 import { hostSources } from './host-sources.js'
 import { DiskInMemory } from './memory-storage.js'

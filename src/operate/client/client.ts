@@ -9,25 +9,7 @@ import type { Messaging } from '../../messaging/messaging.js'
 import type { ListenOptions, Registration } from '../../messaging/registration.js'
 import type { Router } from '../../messaging/routing/router.js'
 import type { RoleRouterOptions, RouterOptions } from '../../messaging/routing/router-options.js'
-import type { CreateTransportOptions } from '../../node/create-transport.js'
-import type { AddressInput, AddressListInput } from '../../base/options/types.js'
 import type { ShardedProxy, ShardedProxyOptions } from '../../services/units/sharding/proxy.js'
-
-export interface ConnectOptions
-  extends Omit<CreateTransportOptions, 'name' | 'listen' | 'heartbeat' | 'setup' | 'management'> {
-  /** The cluster name. */
-  readonly name: string
-  /** The addresses of 1 to 64 members, under any host name that reaches them. One must respond. */
-  readonly contacts: AddressListInput
-  /** Members may connect here to restore a connection. Default: a free port on the route to the contacts. */
-  readonly listen?: AddressInput | undefined
-  /** The zone of this process, for the `preferZone` option of routers. Default: none. */
-  readonly zone?: string | undefined
-  /** How long to wait for the first member list, in milliseconds. Default: 10,000. */
-  readonly timeoutMs?: number | undefined
-  /** Aborts the connection attempt with `ERR_SKEIN_ABORTED`. */
-  readonly signal?: AbortSignal | undefined
-}
 
 export type ClientEvent =
   | MessagingEvent

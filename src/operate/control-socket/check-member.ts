@@ -1,6 +1,7 @@
 /** Checks the first argument of the functions that serve or measure a node. */
-import type { Membership } from '../../cluster/membership.js'
+
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import type { Membership } from '../../cluster/membership.js'
 
 const EXPECTED =
   'the result of joinCluster or createTransport, after you await it. A client has no management server'

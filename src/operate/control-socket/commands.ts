@@ -1,10 +1,10 @@
 /** Executes control commands, for the control socket, the management server and the agent's IPC channel. */
 
+import { formatAddress } from '../../base/address.js'
+import { errorText, isSkeinError } from '../../base/errors.js'
 import type { Membership } from '../../cluster/membership.js'
 import { findMember } from '../../cluster/messaging/member-lookup.js'
 import { nodeText } from '../../cluster/text/events.js'
-import { formatAddress } from '../../base/address.js'
-import { errorText, isSkeinError } from '../../base/errors.js'
 import { type EntityRequest, executeEntityRequest } from './entities.js'
 import type { Outsider } from './outsider.js'
 import { overrideObstacle } from './override.js'

@@ -3,9 +3,9 @@
  * watcher gets only the latest state. Invalid input closes only this connection.
  */
 import type { Socket } from 'node:net'
+import { inexactNumberIn, jsonSizeFault } from '../../base/options/json-text.js'
 import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../membership/model/model.js'
-import { inexactNumberIn, jsonSizeFault } from '../../base/options/json-text.js'
 import { answer, answerEntities, answerUnits, type Controlled } from './commands.js'
 import { SocketEventFeed } from './event-feed.js'
 import type { ServerLimits } from './limits.js'

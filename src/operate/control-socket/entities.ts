@@ -1,4 +1,8 @@
 /** The `entities` command. Lists and exports come in pages, so neither side holds more than one. */
+
+import { oneOf } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { Reader } from '../../base/options/reader.js'
 import type {
   CheckingEntityOperator,
   ImportFinding,
@@ -7,9 +11,6 @@ import type {
   StoredName,
 } from '../../cluster/entity-operator.js'
 import type { Operator } from '../../cluster/operator.js'
-import { oneOf } from '../../base/options/checks.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { Reader } from '../../base/options/reader.js'
 import { CONTROL_LIMITS } from './limits.js'
 
 /** `names` lists what has stored state. `exportStored` exports a name that no member declares. */

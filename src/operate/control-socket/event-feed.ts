@@ -1,9 +1,9 @@
 /** Buffers a node's events for one watching client. */
 import diagnostics from 'node:diagnostics_channel'
+import type { Uid } from '../../base/address.js'
 import type { DiagnosticsMessage } from '../../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../../cluster/events/hub.js'
 import { eventJson } from '../../cluster/events/json.js'
-import type { Uid } from '../../base/address.js'
 import type { EventJson, WatchedEvents } from './protocol.js'
 
 export class SocketEventFeed {

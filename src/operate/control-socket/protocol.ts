@@ -3,13 +3,13 @@
  * the protocol version in `v`.
  */
 
+import type { Uid } from '../../base/address.js'
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import type { BeatEvent } from '../../cluster/diagnostics/heartbeat-recorder.js'
 import type { Ownership } from '../../cluster/diagnostics/ownership.js'
 import type { Closed, ShellEventType } from '../../cluster/events/events.js'
 import type { WhatIf } from '../../membership/downing/decide-all.js'
-import type { Uid } from '../../base/address.js'
 import type { ClusterState, MemberStatus } from '../../membership/model/model.js'
 import type { PeerStatus } from '../../transport/transport.js'
 import type { EntityRequest, EntityResult } from './entities.js'

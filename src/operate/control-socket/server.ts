@@ -1,8 +1,8 @@
 /** The control socket of a node: a Unix socket that only its owner can open, or a named pipe on Windows. */
 import { createServer } from 'node:net'
+import { optionsCheck } from '../../base/options/argument.js'
 import type { Closed } from '../../cluster/events/events.js'
 import type { Membership } from '../../cluster/membership.js'
-import { optionsCheck } from '../../base/options/argument.js'
 import { checkMember } from './check-member.js'
 import type { Controlled } from './commands.js'
 import { ControlConnection } from './connection.js'

@@ -2,11 +2,12 @@
  * The endpoint handlers. They run control commands (`control-socket/commands.ts`), map errors to HTTP
  * statuses, and briefly cache expensive responses.
  */
+
+import { isSkeinError } from '../../base/errors.js'
 import { ENDED, whyNotReady } from '../../cluster/diagnostics/health.js'
 import type { Membership } from '../../cluster/membership.js'
 import { findMember } from '../../cluster/messaging/member-lookup.js'
 import type { ClusterState } from '../../membership/model/model.js'
-import { isSkeinError } from '../../base/errors.js'
 import { answer, answerEntities, answerUnits, type Controlled } from '../control-socket/commands.js'
 import type { ControlAnswer, ControlCommand, ControlRefusal } from '../control-socket/protocol.js'
 import { type ErrorCode, json, jsonText, type Reply, refusal } from './exchange.js'

@@ -1,12 +1,19 @@
 /** The JSON bodies of the management API. The build derives the schemas of openapi.json from these types. */
-import type { BootstrapExplanation } from '../../discovery/bootstrap/bootstrap.js'
+
+import type { Address, Uid } from '../../base/address.js'
 import type { CallReport } from '../../cluster/diagnostics/call-report.js'
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import type { Ownership } from '../../cluster/diagnostics/ownership.js'
 import type { ShellEventType } from '../../cluster/events/events.js'
+import type { BootstrapExplanation } from '../../discovery/bootstrap/bootstrap.js'
 import type { WhatIf } from '../../membership/downing/decide-all.js'
-import type { Address, Uid } from '../../base/address.js'
-import type { Blocker, ClusterState, Member, OtherCluster, QuarantinedNode } from '../../membership/model/model.js'
+import type {
+  Blocker,
+  ClusterState,
+  Member,
+  OtherCluster,
+  QuarantinedNode,
+} from '../../membership/model/model.js'
 import type { PeerStatus } from '../../transport/transport.js'
 import type { EntityRequest, EntityResult } from '../control-socket/entities.js'
 import type { ErrorCode } from './exchange.js'

@@ -1,7 +1,8 @@
 /** Serves `/metrics`. The optional prom-client package is loaded on the first request. */
+
+import { importPackage } from '../../base/package-files.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { ObservedTransport } from '../../messaging/observed/observed-transport.js'
-import { importPackage } from '../../base/package-files.js'
 import type { Collected, PromClient } from '../metrics/collecting.js'
 import { type Reply, refusal, reply } from './exchange.js'
 

@@ -1,7 +1,8 @@
 /** The `management` option of `createTransport`. */
-import type { ObservedTransport } from '../../messaging/observed/observed-transport.js'
+
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import type { Logger } from '../../base/options/types.js'
+import type { ObservedTransport } from '../../messaging/observed/observed-transport.js'
 import { type ManagementOptions, resolveManagementOptions } from './options.js'
 import { serveTransport } from './server.js'
 

@@ -1,9 +1,9 @@
 /** Routes the requests of either HTTP server (`hosts/`), and applies limits and authorization. */
 
 import { isUtf8 } from 'node:buffer'
-import { wallClockMs } from '../../cluster/events/json.js'
 import { errorText } from '../../base/errors.js'
 import type { Logger } from '../../base/options/types.js'
+import { wallClockMs } from '../../cluster/events/json.js'
 import type { AllowedHosts } from './allowed-hosts.js'
 import type { Answers } from './answers.js'
 import type { ErrorBoundary } from './error-boundary.js'

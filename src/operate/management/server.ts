@@ -1,14 +1,14 @@
 /** Assembles a node's management server, which serves operators, health probes and bootstrap. */
 
-import type { Membership } from '../../cluster/membership.js'
 import { formatAddress } from '../../base/address.js'
-import type { MessageTransport } from '../../messaging/message-transport.js'
-import { type ObservedTransport, observedOf } from '../../messaging/observed/observed-transport.js'
 import { checkOptions, optionsCheck } from '../../base/options/argument.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { isBeyondLoopback } from '../../transport/open-listener.js'
 import { synchronous } from '../../base/options/predicate.js'
 import { isInstalled } from '../../base/package-files.js'
+import type { Membership } from '../../cluster/membership.js'
+import type { MessageTransport } from '../../messaging/message-transport.js'
+import { type ObservedTransport, observedOf } from '../../messaging/observed/observed-transport.js'
+import { isBeyondLoopback } from '../../transport/open-listener.js'
 import type { CertificateOptions } from '../../transport/transport.js'
 import { checkMember } from '../control-socket/check-member.js'
 import type { Controlled } from '../control-socket/commands.js'

@@ -1,11 +1,12 @@
 /** Prepares a member, standalone transport or client for the exporters. */
-import type { ClusterClient } from '../client/client.js'
-import { type ObservedClient, observedClientOf } from '../client/observed-client.js'
+
 import { laneFacts } from '../../cluster/diagnostics/lane-facts.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
 import { type CallMeter, LATENCY_BOUNDS_MS, METER } from '../../messaging/metering/call-meter.js'
 import { type ObservedTransport, observedOf } from '../../messaging/observed/observed-transport.js'
+import type { ClusterClient } from '../client/client.js'
+import { type ObservedClient, observedClientOf } from '../client/observed-client.js'
 import { checkMember } from '../control-socket/check-member.js'
 import { MeteredMember, type MeteredNode, perScrape, type Reading } from './reading.js'
 

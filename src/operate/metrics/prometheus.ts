@@ -1,9 +1,9 @@
 /** The entry point for applications that have installed `prom-client`. */
 import * as client from 'prom-client'
-import type { ClusterClient } from '../client/client.js'
+import { optionsCheck } from '../../base/options/argument.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
-import { optionsCheck } from '../../base/options/argument.js'
+import type { ClusterClient } from '../client/client.js'
 import { type Collected, type CollectOptions, collectWith } from './collecting.js'
 import { meteredNode } from './metered-node.js'
 

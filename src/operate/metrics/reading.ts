@@ -1,5 +1,7 @@
 /** Takes the snapshot of a node from which all metrics of one scrape are computed. */
 
+import { formatAddress } from '../../base/address.js'
+import { queueMicrotask } from '../../base/time/unfaked.js'
 import type { DetectionReport } from '../../cluster/detection/report.js'
 import type { AuthorityFacts } from '../../cluster/diagnostics/authority-facts.js'
 import type { CallReport } from '../../cluster/diagnostics/call-report.js'
@@ -8,12 +10,10 @@ import { type LaneFacts, laneFacts } from '../../cluster/diagnostics/lane-facts.
 import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import type { Membership } from '../../cluster/membership.js'
-import { formatAddress } from '../../base/address.js'
 import type { ClusterState } from '../../membership/model/model.js'
 import type { Troubles } from '../../membership/view/troubles.js'
 import type { NodeKind } from '../../messaging/log/event-text.js'
 import { INSTANCES, type InstanceReport } from '../../messaging/observed/observed-transport.js'
-import { queueMicrotask } from '../../base/time/unfaked.js'
 import type { PeerStatus } from '../../transport/transport.js'
 
 /** How many addresses `missingPeers` remembers. */

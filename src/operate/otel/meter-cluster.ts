@@ -11,11 +11,11 @@ import {
   metrics,
   type Observable,
 } from '@opentelemetry/api'
-import type { ClusterClient } from '../client/client.js'
-import type { Membership } from '../../cluster/membership.js'
-import type { MessageTransport } from '../../messaging/message-transport.js'
 import { optionsCheck } from '../../base/options/argument.js'
 import { flag } from '../../base/options/checks.js'
+import type { Membership } from '../../cluster/membership.js'
+import type { MessageTransport } from '../../messaging/message-transport.js'
+import type { ClusterClient } from '../client/client.js'
 import { ROUTER_INSTANCES } from '../metrics/calls.js'
 import { METRICS } from '../metrics/catalogue.js'
 import { meteredNode, meterOf } from '../metrics/metered-node.js'

@@ -3,10 +3,10 @@
  * spans.
  */
 import type { Attributes, Span, Tracer } from '@opentelemetry/api'
+import type { Uid, UniqueAddress } from '../../base/address.js'
 import type { DiagnosticsMessage, ShellEvent, ShellEventType } from '../../cluster/events/events.js'
 import type { JoinTrace } from '../../cluster/events/tracing.js'
 import { eventText } from '../../cluster/text/events.js'
-import type { Uid, UniqueAddress } from '../../base/address.js'
 
 /** Frequent events are skipped, because a span holds only 128 events by default. */
 const FREQUENT_EVENTS: ReadonlySet<ShellEventType> = new Set([

@@ -2,10 +2,11 @@
  * Tells this member's own failure to reach an external store from an outage of that store (X1 in
  * docs/internals/rules.md). While its probes fail, it asks a few other members to probe too.
  */
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Member } from '../../membership/model/model.js'
+
 import { isSkeinError } from '../../base/errors.js'
 import { inCleanContext } from '../../base/platform/async-context.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Member } from '../../membership/model/model.js'
 import { reasonOf } from '../storage/faults.js'
 import { ACCESS_LIMITS as LIMITS } from './limits.js'
 

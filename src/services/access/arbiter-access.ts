@@ -2,10 +2,11 @@
  * Makes a member without its arbiter decline the coordinator's role (X2 in docs/internals/rules.md). It says so
  * in the directory, so that all members come to the same choice.
  */
-import type { Arbiter } from '../../cluster/lease/arbiter.js'
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+
 import type { Uid } from '../../base/address.js'
 import { contextNeutral } from '../../base/platform/async-context.js'
+import type { Arbiter } from '../../cluster/lease/arbiter.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { ArbiterObserver } from '../authority/arbiter-client.js'
 import type { ArbiterResult } from '../authority/protocol/machine-io.js'
 import { arbiterTimeoutMs, renewalMs } from '../authority/protocol/timing.js'

@@ -1,6 +1,7 @@
 /** Tells whether this member reaches the external snapshot store (X3 in docs/internals/rules.md). */
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+
 import { isSkeinError } from '../../base/errors.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { FencedStore } from '../snapshots/fenced-store.js'
 import { PROBE_PREFIX } from '../snapshots/model/claimant.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'

@@ -3,12 +3,12 @@
  * use it.
  */
 
+import type { ExitSteps } from '../../base/platform/process-exit.js'
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
-import type { ExitSteps } from '../../base/platform/process-exit.js'
 import { FEATURES_RESPONSE, FEATURES_TOPIC } from '../../wire/previous-release.js'
 import { ArbiterAccess } from '../access/arbiter-access.js'
 import { StoreAccess, serveWithoutStore } from '../access/store-access.js'

@@ -3,10 +3,11 @@
  * is an external store, such as etcd, whose compare-and-swap replaces the quorum of voters (A9). Rule numbers
  * refer to docs/internals/rules.md.
  */
-import type { Arbiter } from '../../cluster/lease/arbiter.js'
+
 import type { Uid } from '../../base/address.js'
 import { errorText } from '../../base/errors.js'
 import type { ShellClock } from '../../base/time/clock.js'
+import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import { decodeArbiterValue, encodeArbiterValue, TEXT_LENGTH_MAX } from './codec.js'
 import type { ArbiterResult, ArbiterValue } from './protocol/machine-io.js'
 

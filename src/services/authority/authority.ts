@@ -6,11 +6,12 @@
  * This class is the facade for the other services. `AuthorityMachine` makes the decisions, and
  * `AuthorityDriver` does its I/O. Rule numbers refer to docs/internals/rules.md.
  */
+
+import type { Uid } from '../../base/address.js'
 import type { AuthorityFacts, AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { authorityText, authorityWaitText, pendingWaitText } from '../../cluster/text/authority.js'
-import type { Uid } from '../../base/address.js'
 import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
 import { AUTHORITY_TOPICS } from '../../wire/previous-release.js'
 import type { SyncedDirectory } from '../directory/directory.js'

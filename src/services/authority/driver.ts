@@ -4,13 +4,13 @@
  * effects.
  */
 
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../base/address.js'
-import { memoized } from '../../membership/model/memoized.js'
-import { sizesOf } from '../../membership/model/size-thresholds.js'
 import { isSkeinError } from '../../base/errors.js'
 import { OneTimer } from '../../base/time/clock.js'
 import { queueMicrotask } from '../../base/time/unfaked.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { memoized } from '../../membership/model/memoized.js'
+import { sizesOf } from '../../membership/model/size-thresholds.js'
 import { AbsentVoters } from './absent-voters.js'
 import type { ArbiterClient } from './arbiter-client.js'
 import { compress, decodeStatus, encode } from './codec.js'

@@ -4,9 +4,10 @@
  *
  * The list is stored, because the remembered members change as soon as this node is in a cluster.
  */
+
+import { contextNeutral } from '../../base/platform/async-context.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../membership/model/model.js'
-import { contextNeutral } from '../../base/platform/async-context.js'
 import type { Directory } from '../directory/directory.js'
 import { formerNodeIdsIn, NODE } from '../directory/known-node.js'
 import type { StoragePart } from '../storage/storage.js'

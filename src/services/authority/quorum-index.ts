@@ -5,8 +5,8 @@
  * Rule numbers refer to docs/internals/rules.md.
  */
 import { createHash } from 'node:crypto'
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../base/address.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import {
   decodeIndexReply,

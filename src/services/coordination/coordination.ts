@@ -2,8 +2,9 @@
  * Says whether this node may do exclusive work. It owns the work permit, and the
  * coordinator's table with its standby. It tells units and locks of each change, and stops them in order.
  */
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+
 import type { Uid } from '../../base/address.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Authority } from '../authority/authority.js'
 import { holderUidsOf } from '../authority/protocol/record.js'
 import { CoordinatorTable } from './coordinator-table.js'

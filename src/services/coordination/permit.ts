@@ -3,10 +3,11 @@
  * here. The permit is valid while the node holds a lease (A5 in docs/internals/rules.md), and the membership has
  * not fenced it.
  */
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+
 import { isSkeinError, SkeinError } from '../../base/errors.js'
 import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { type Linked, LinkedList } from '../../base/platform/linked-list.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Authority } from '../authority/authority.js'
 
 /** How long a reply or a save waits for the permit. */

@@ -4,11 +4,11 @@
  * then refuse other nodes under that nodeId, even while the owner is not running.
  */
 
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { formatAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import { contextNeutral } from '../../base/platform/async-context.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { IdentityProof, Member } from '../../membership/model/model.js'
 import type { IdentityRules, IdentityVerdict } from '../../membership/model/settings.js'
-import { contextNeutral } from '../../base/platform/async-context.js'
 import { STORAGE_LIMITS } from '../storage/limits.js'
 import { DepartedMembers } from './departed-members.js'
 import type { JsonValue } from './directory.js'

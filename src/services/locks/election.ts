@@ -3,11 +3,11 @@
  * it gets its failover and its fencing tokens from the unit service.
  */
 
-import type { Member } from '../../membership/model/model.js'
 import { SkeinError } from '../../base/errors.js'
-import { parentOf } from '../../messaging/requests/parent.js'
 import { optionsCheck } from '../../base/options/argument.js'
 import { text } from '../../base/options/checks.js'
+import type { Member } from '../../membership/model/model.js'
+import { parentOf } from '../../messaging/requests/parent.js'
 import { lastFence } from '../units/allocation/fencing-token.js'
 import { fenceIn, ownerOf, UNIT_PREFIX } from '../units/delivery/locate.js'
 import { UNIT_LIMITS } from '../units/limits.js'

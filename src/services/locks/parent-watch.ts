@@ -1,9 +1,10 @@
 /** The option `parent` of locks and elections, which follow a handler for longer than one call. */
+
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { timeLeftOf } from '../../messaging/requests/parent.js'
 import type { ParentContext } from '../../messaging/types.js'
-import { forgetAbort, whenAborted } from '../../base/options/signals.js'
-import type { ShellClock } from '../../base/time/clock.js'
 
 export interface ParentEnd {
   readonly code: 'ERR_SKEIN_TIMEOUT' | 'ERR_SKEIN_ABORTED'

@@ -1,6 +1,7 @@
 /** What one member reports about its units and locks. The JSON keys and tuple order are the wire format. */
-import type { UnitOwnership } from '../../cluster/diagnostics/ownership.js'
+
 import type { Uid } from '../../base/address.js'
+import type { UnitOwnership } from '../../cluster/diagnostics/ownership.js'
 import * as json from '../../wire/json.js'
 import type { Locks } from '../locks/locks.js'
 import { TABLE_UNIT } from '../locks/protocol.js'

@@ -3,8 +3,9 @@
  * and locks. For a member that did not answer, the directory's last owners and the lock table's claims stand
  * in.
  */
-import type { LockOwnership, Ownership, UnitOwnership } from '../../cluster/diagnostics/ownership.js'
+
 import type { Uid } from '../../base/address.js'
+import type { LockOwnership, Ownership, UnitOwnership } from '../../cluster/diagnostics/ownership.js'
 import type { Member } from '../../membership/model/model.js'
 import { LOCK_TABLE_UNIT, SHARD_SIGN, shardOf } from '../units/allocation/offer.js'
 import type { UnitOwner } from '../units/delivery/locate.js'

@@ -1,13 +1,13 @@
 /** Queries members for their units and locks on demand. It sends nothing until an operator asks. */
 
-import type { Ownership, OwnershipOptions } from '../../cluster/diagnostics/ownership.js'
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Uid } from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
 import { isSkeinError, SkeinError } from '../../base/errors.js'
-import { RequestDeclined } from '../../messaging/failures.js'
 import { optionsCheck } from '../../base/options/argument.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import type { Ownership, OwnershipOptions } from '../../cluster/diagnostics/ownership.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Member } from '../../membership/model/model.js'
+import { RequestDeclined } from '../../messaging/failures.js'
 import type { Directory } from '../directory/directory.js'
 import { TABLE_UNIT } from '../locks/protocol.js'
 import { ownerOf, UNIT_PREFIX, type UnitOwner } from '../units/delivery/locate.js'

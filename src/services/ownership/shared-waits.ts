@@ -4,12 +4,12 @@
  * changes at most once per `shareEveryMs`.
  */
 
+import { contextNeutral } from '../../base/platform/async-context.js'
 import { BRIEF_FAILURE_MS } from '../../cluster/diagnostics/failing-calls.js'
 import type { WorkWait } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../membership/model/member-index.js'
 import type { FailingType } from '../../messaging/metering/failing-types.js'
-import { contextNeutral } from '../../base/platform/async-context.js'
 import * as json from '../../wire/json.js'
 import { faultsIn } from '../../wire/previous-release.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'

@@ -2,9 +2,10 @@
  * Lists the units and locks that wait, from this node's own knowledge. It sends nothing. `Waits` combines the
  * result with the reports of other members, for diagnostics.
  */
+
+import type { Uid } from '../../base/address.js'
 import type { WorkWaitReason } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import type { Uid } from '../../base/address.js'
 import { memberByUid } from '../../membership/model/member-index.js'
 import type { Member } from '../../membership/model/model.js'
 import type { Coordination } from '../coordination/coordination.js'

@@ -1,9 +1,9 @@
 /** Manages this node's inbound sessions: routes their frames, and schedules acks and retries. */
 
 import type { Uid } from '../../base/address.js'
-import type { Sender } from '../../messaging/messaging.js'
 import { needsAction } from '../../base/options/default-logger.js'
 import { Deadline } from '../../base/time/deadlines.js'
+import type { Sender } from '../../messaging/messaging.js'
 import { areEntries } from './entries.js'
 import { type Ack, ackFrame, type Frame, shortFrame, welcomeFrame } from './frames.js'
 import { Incoming } from './incoming.js'

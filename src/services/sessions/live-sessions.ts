@@ -1,14 +1,14 @@
 /** Connects sessions to the messaging, membership events and shutdown sequence of a running node. */
 
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { formatAddress, NO_UID } from '../../base/address.js'
-import type { Member } from '../../membership/model/model.js'
 import { isSkeinError } from '../../base/errors.js'
+import { nextTick } from '../../base/time/unfaked.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { Member } from '../../membership/model/model.js'
 import { markAnswered } from '../../messaging/answered-failures.js'
 import { DeadLetterBox } from '../../messaging/dispatch/dead-letters.js'
 import type { DeadLetter, Handler } from '../../messaging/messaging.js'
 import { pollUntil } from '../../messaging/shutdown/request-drain.js'
-import { nextTick } from '../../base/time/unfaked.js'
 import type { Storage } from '../storage/storage.js'
 import { type HandledTopic, SESSION_TOPIC, type SessionPorts } from './ports.js'
 import type { Session } from './session.js'

@@ -1,8 +1,8 @@
 /** The interface that sessions need from their node. */
 import type { Uid } from '../../base/address.js'
-import type { Handler, Sender } from '../../messaging/messaging.js'
 import type { Logger } from '../../base/options/types.js'
 import type { ShellClock } from '../../base/time/clock.js'
+import type { Handler, Sender } from '../../messaging/messaging.js'
 import type { SessionLoss } from './outgoing-io.js'
 
 export { SESSION_TOPIC } from '../../messaging/dispatch/topics.js'

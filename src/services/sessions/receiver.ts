@@ -4,6 +4,11 @@
  * message waits for its retry, or `resumeAfter` has not said where to start.
  */
 
+import { needsAction } from '../../base/options/default-logger.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { sharedController } from '../../base/options/signals.js'
+import { share } from '../../base/platform/shared-buffers.js'
+import { backoffMs } from '../../base/time/delays.js'
 import { isThenable } from '../../messaging/bytes.js'
 import { certificateOf } from '../../messaging/caller-certificate.js'
 import { lossLogger } from '../../messaging/dead-letter-warnings.js'
@@ -17,11 +22,6 @@ import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { ViewMaker } from '../../messaging/memory/view-maker.js'
 import { noDeadline } from '../../messaging/message-context.js'
 import type { BorrowedBytes, MessageContext, Sender, SessionPlace } from '../../messaging/messaging.js'
-import { needsAction } from '../../base/options/default-logger.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { sharedController } from '../../base/options/signals.js'
-import { share } from '../../base/platform/shared-buffers.js'
-import { backoffMs } from '../../base/time/delays.js'
 import { EntryReader } from './entries.js'
 import type { Delivery, Incoming } from './incoming.js'
 import { SESSION_LIMITS } from './limits.js'

@@ -1,6 +1,11 @@
 /** The public `Session`, and its implementation, which drives the sender's state machine and its store. */
 
 import { SkeinError } from '../../base/errors.js'
+import { refuseOptions, withoutOptions } from '../../base/options/argument.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { inCleanContext } from '../../base/platform/async-context.js'
+import { Deadline } from '../../base/time/deadlines.js'
+import { throwLater } from '../../base/time/unfaked.js'
 import { bytesFor, type Payload } from '../../messaging/bytes.js'
 import {
   type AnyMessageType,
@@ -13,11 +18,6 @@ import type { Sender } from '../../messaging/messaging.js'
 import { SHUTDOWN_LIMITS } from '../../messaging/shutdown/limits.js'
 import { releaseBatch } from '../../messaging/turns/held-batch.js'
 import { holdingTurn, type RunningTurn, TURNS } from '../../messaging/turns/running-turn.js'
-import { refuseOptions, withoutOptions } from '../../base/options/argument.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { inCleanContext } from '../../base/platform/async-context.js'
-import { Deadline } from '../../base/time/deadlines.js'
-import { throwLater } from '../../base/time/unfaked.js'
 import { copiedError, endedError } from './end-errors.js'
 import { ENTRY_OVERHEAD_BYTES } from './entries.js'
 import { FlushWaits } from './flush-waits.js'

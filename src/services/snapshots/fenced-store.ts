@@ -3,11 +3,12 @@
  * claim reads the unit's record, stores a fencing token above all in it, and retries if another node was
  * faster. The resulting `FencedClaim` numbers the owner's saves.
  */
-import type { ShellEvent } from '../../cluster/events/events.js'
+
 import { isUid } from '../../base/address.js'
 import { brandClass, SkeinError } from '../../base/errors.js'
 import { integer, text } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import type { ShellEvent } from '../../cluster/events/events.js'
 import { evictOldest } from './cache-limit.js'
 import { ChangeBacklog } from './changes/backlog.js'
 import type { Checkpoint } from './changes/checkpoint.js'

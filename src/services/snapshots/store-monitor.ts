@@ -4,8 +4,9 @@
  * otherwise go unnoticed until a node is lost. With any store, it keeps a unit from starting from the snapshot
  * before a damaged one.
  */
-import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
+
 import { isSkeinError } from '../../base/errors.js'
+import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { type OnFault, reasonOf } from '../storage/faults.js'
 import { damagedError } from './fenced-store.js'
 import type { SnapshotClaim, SnapshotStore } from './snapshot-store.js'

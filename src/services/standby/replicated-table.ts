@@ -3,9 +3,10 @@
  * authority record. `Primary` decides what to send to the standby. Units and locks write with `grant`, and
  * wait for `whenStored` before they tell the new holder. Rule numbers refer to docs/internals/rules.md.
  */
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+
 import type { Uid } from '../../base/address.js'
 import { OneTimer } from '../../base/time/clock.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { decodeAnswer, encode } from './codec.js'
 import type { CopyStore } from './protocol/copy-store.js'
 import {

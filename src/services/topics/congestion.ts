@@ -2,8 +2,9 @@
  * Tells a publisher which subscribers' nodes are behind: their outbox is above the high-water mark, or the queue
  * of their subscriber is full.
  */
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+
 import type { Uid } from '../../base/address.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../membership/model/model.js'
 import type { OutboundFlow } from '../../messaging/flow/outbound-flow.js'
 import type { TopicRoute } from './topic-plan.js'

@@ -4,11 +4,11 @@
  * while the incarnation that wrote it is a member.
  */
 
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isUid, NO_UID, type Uid } from '../../base/address.js'
-import type { ClusterState, Member } from '../../membership/model/model.js'
 import { isSkeinError, SkeinError } from '../../base/errors.js'
 import { needsAction } from '../../base/options/default-logger.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import type { ClusterState, Member } from '../../membership/model/model.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import { SERVICE_LIMITS } from './limits.js'

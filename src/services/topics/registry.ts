@@ -1,5 +1,8 @@
 /** The service registry: nodes register services by key, and every member can look them up locally. */
 
+import { abortSignal, text } from '../../base/options/checks.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { Reader } from '../../base/options/reader.js'
 import { metadata as metadataCheck } from '../../cluster/options/checks.js'
 import type { NodeRuntime } from '../../cluster/service-runtime.js'
 import type { ClusterState, Member } from '../../membership/model/model.js'
@@ -7,9 +10,6 @@ import { canServe } from '../../membership/model/serving.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../../messaging/registration.js'
 import { createRouter, type Router } from '../../messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../messaging/routing/router-options.js'
-import { abortSignal, text } from '../../base/options/checks.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { Reader } from '../../base/options/reader.js'
 import type { Directory, JsonValue } from '../directory/directory.js'
 import { SERVICES } from '../directory/known-node.js'
 import { SERVICE_LIMITS } from './limits.js'

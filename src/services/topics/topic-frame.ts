@@ -1,6 +1,7 @@
 /** The wire format of a publication: audience, topic, group and payload. */
-import type { BorrowedBytes } from '../../messaging/messaging.js'
+
 import { readName } from '../../base/platform/utf8.js'
+import type { BorrowedBytes } from '../../messaging/messaging.js'
 
 /** `each`: every subscriber outside of groups. `group`: one of `group`. `all`: every subscriber, in a group or not. */
 export type TopicAudience =

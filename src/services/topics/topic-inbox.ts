@@ -1,5 +1,7 @@
 /** Registers this node's subscriptions, and delivers incoming messages to them. */
 
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { share } from '../../base/platform/shared-buffers.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isThenable } from '../../messaging/bytes.js'
 import { readsAtOnce, withValidBytes } from '../../messaging/dispatch/lending.js'
@@ -17,8 +19,6 @@ import type {
   Sender,
   SessionPlace,
 } from '../../messaging/messaging.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { share } from '../../base/platform/shared-buffers.js'
 import { SERVICE_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'
 import {

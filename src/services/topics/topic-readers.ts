@@ -1,7 +1,8 @@
 /** Creates the topic iterators of a node, and ends them when the node closes. */
 
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { SkeinError } from '../../base/errors.js'
+import { forgetAbort, whenAborted } from '../../base/options/signals.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Coding } from '../../messaging/codecs/shape.js'
 import { LoopPace } from '../../messaging/dispatch/loop-pace.js'
 import { RequestDeclined } from '../../messaging/failures.js'
@@ -9,7 +10,6 @@ import { turnsOf } from '../../messaging/flow/backlog.js'
 import { FLOW_LIMITS } from '../../messaging/flow/limits.js'
 import { type Retry, WorkUnfinished } from '../../messaging/flow/session-retry.js'
 import { copyBytes } from '../../messaging/messaging.js'
-import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { OrderedDecoder } from './ordered-decoder.js'
 import type { Subscriber, TopicContext, TopicHandler } from './subscribers.js'
 import { lostMessage, type TopicInbox } from './topic-inbox.js'

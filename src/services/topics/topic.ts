@@ -1,5 +1,6 @@
 /** The public types of topics. */
 
+import type { Hint } from '../../base/options/hint.js'
 import type { Member } from '../../membership/model/model.js'
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageType } from '../../messaging/codecs/message-type.js'
@@ -7,7 +8,6 @@ import type { Shape } from '../../messaging/codecs/shape.js'
 import type { HandleOptions } from '../../messaging/flow/handle-options.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
 import type { Registration } from '../../messaging/registration.js'
-import type { Hint } from '../../base/options/hint.js'
 import type { TopicHandler } from './subscribers.js'
 
 /** The options of `publish`. */

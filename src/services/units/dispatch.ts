@@ -1,5 +1,11 @@
 /** Combines handlers for `message()` types into the single `handle` of a unit or entity. */
 
+import { callable, flag } from '../../base/options/checks.js'
+import { refuseGenerator } from '../../base/options/generator.js'
+import type { Hint } from '../../base/options/hint.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { Reader } from '../../base/options/reader.js'
+import type { NowOrLater } from '../../base/platform/now-or-later.js'
 import { isBytes, isThenable } from '../../messaging/bytes.js'
 import {
   answerOf,
@@ -15,12 +21,6 @@ import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { refusedInput } from '../../messaging/invalid-message.js'
 import { noteHandler, resumeTurn } from '../../messaging/turns/running-turn.js'
 import type { HandlerContext } from '../../messaging/types.js'
-import { callable, flag } from '../../base/options/checks.js'
-import { refuseGenerator } from '../../base/options/generator.js'
-import type { Hint } from '../../base/options/hint.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { Reader } from '../../base/options/reader.js'
-import type { NowOrLater } from '../../base/platform/now-or-later.js'
 import { withInPlace } from './delivery/in-place.js'
 import { splitName } from './delivery/protocol.js'
 import { type DeepReadonly, markReadOnly } from './state/read-only.js'

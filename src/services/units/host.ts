@@ -1,11 +1,11 @@
 /** `host`: a named unit whose state is persisted across owners and restarts. */
 
-import { noteHandler } from '../../messaging/turns/running-turn.js'
 import { optionsObject } from '../../base/options/argument.js'
 import { callable, flag, integer } from '../../base/options/checks.js'
 import { refuseGenerator } from '../../base/options/generator.js'
 import { refuseUnknownKeys } from '../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../base/options/reader.js'
+import { noteHandler } from '../../messaging/turns/running-turn.js'
 import type { StandBy } from './allocation/offer.js'
 import { wrapHandler } from './delivery/in-place.js'
 import type { HostOptions, StandByOptions } from './host-options.js'

@@ -1,9 +1,9 @@
 /** Publishes which units this node owns in the directory, and tracks their fencing tokens. */
 
+import { isSkeinError } from '../../base/errors.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../membership/model/member-index.js'
 import type { Member } from '../../membership/model/model.js'
-import { isSkeinError } from '../../base/errors.js'
 import type { DirectoryRecord, JsonValue, RankedDirectory } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import { firstFence, lastFence, restartFence } from './allocation/fencing-token.js'

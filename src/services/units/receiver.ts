@@ -6,6 +6,7 @@
  * change that is lost.
  */
 
+import type { NowOrLater } from '../../base/platform/now-or-later.js'
 import { DeliveryFailure, HandlerFailure } from '../../cluster/events/handler-failure.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Payload } from '../../messaging/bytes.js'
@@ -13,7 +14,6 @@ import { ADMISSIONS, CALL_NAMES } from '../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
 import { InterceptedContext } from '../../messaging/message-context.js'
 import type { MessageContext } from '../../messaging/messaging.js'
-import type { NowOrLater } from '../../base/platform/now-or-later.js'
 import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../coordination/permit.js'
 import { typeLabel, unitLabel } from './delivery/call-labels.js'

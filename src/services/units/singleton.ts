@@ -1,11 +1,11 @@
 /** `singleton`: one instance in the cluster, on the oldest member that declares it. */
 
-import { noteHandler } from '../../messaging/turns/running-turn.js'
 import { isOptionsObject } from '../../base/options/argument.js'
 import { callable } from '../../base/options/checks.js'
 import { refuseGenerator } from '../../base/options/generator.js'
 import { InvalidOptionError, refuseUnknownKeys } from '../../base/options/invalid-option.js'
 import { namesOf } from '../../base/options/reader.js'
+import { noteHandler } from '../../messaging/turns/running-turn.js'
 import { wrapHandler } from './delivery/in-place.js'
 import { abandonTimeOf, type HostedUnit, handleOf } from './host.js'
 import { UNIT_LIMITS } from './limits.js'

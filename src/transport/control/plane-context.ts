@@ -2,9 +2,9 @@
  * State shared by the parts of one `ControlPlane`: options, current time, deadlines, counters and effects.
  */
 import { type Address, formatAddress, placeholderAddress } from '../../base/address.js'
-import { LocalHealth } from '../detectors/local-health.js'
 import { DeadlineHeap } from '../../base/time/deadlines.js'
 import type { Hello } from '../../wire/hello.js'
+import { LocalHealth } from '../detectors/local-health.js'
 import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN, TRANSPORT_LIMITS } from '../limits.js'
 import { checkSecrets } from '../option-checks.js'
 import type {

@@ -1,8 +1,8 @@
 /** The failure detection state of one watched peer. `watcher.ts` has the logic. */
 import type { Uid } from '../../base/address.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import { DetectionTally } from '../detectors/detection-tally.js'
 import type { PhiSentDetector } from '../detectors/phi-sent.js'
-import { Deadline } from '../../base/time/deadlines.js'
 import type { PeerDetection } from '../transport.js'
 import type { PeerRecord } from './peers.js'
 import type { Target } from './targets.js'

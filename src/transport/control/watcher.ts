@@ -7,9 +7,9 @@
  * frozen process accepts the connection, and a dead machine does not. Each success excuses one more timeout.
  */
 import type { Uid } from '../../base/address.js'
+import { encodeWatch } from '../../wire/frame.js'
 import { DetectionTally } from '../detectors/detection-tally.js'
 import { PhiSentDetector, type PhiSentOptions } from '../detectors/phi-sent.js'
-import { encodeWatch } from '../../wire/frame.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type { Dialler } from './dialler.js'
 import type { PeerRecord } from './peers.js'

@@ -1,8 +1,8 @@
 /** Handlers throw at random steps, before and after an `await`, while disks fail and nodes crash. */
 import { expect, test } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
 import type { Cluster } from '../../../src/node/index.js'
 import { diskOf } from '../../../src/node/test-cluster/test-process.js'
-import { createRandom } from '../../../src/base/time/random.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { Choices } from '../world.js'

@@ -1,5 +1,13 @@
 /** A bank whose handlers follow a script. Each booking is a debit and a credit, in separate steps. */
-import { type Cluster, dispatch, message, on, text, type Unit, type UnitContext } from '../../../src/node/index.js'
+import {
+  type Cluster,
+  dispatch,
+  message,
+  on,
+  text,
+  type Unit,
+  type UnitContext,
+} from '../../../src/node/index.js'
 import type { TestCluster } from '../../../src/node/subpaths/testing.js'
 
 export const ANNOUNCEMENTS = ['publish', 'route', 'tell'] as const

@@ -1,7 +1,7 @@
 /** Services without a cluster, under random deployments and faults. See ../README.md. */
 import { expect, test } from 'vitest'
-import { isSkeinError } from '../../../src/node/index.js'
 import { pick, randomInteger } from '../../../src/base/time/random.js'
+import { isSkeinError } from '../../../src/node/index.js'
 import { addressOf, World } from '../../messaging/instances/world.js'
 import { TEST_SEED } from '../../support/seed.js'
 import type { Call } from './calls.js'

@@ -4,15 +4,15 @@
  * process has its own timeouts.
  */
 import { once } from 'node:events'
+import { sleep } from '../../../src/base/time/delays.js'
+import { pick, randomInteger } from '../../../src/base/time/random.js'
+import { ROUTING_STRATEGIES } from '../../../src/messaging/routing/strategy.js'
 import {
   type CreateTransportOptions,
   type MessageTransport,
   message,
   type Router,
 } from '../../../src/node/index.js'
-import { ROUTING_STRATEGIES } from '../../../src/messaging/routing/strategy.js'
-import { sleep } from '../../../src/base/time/delays.js'
-import { pick, randomInteger } from '../../../src/base/time/random.js'
 import { addressOf, Directory, type World } from '../../messaging/instances/world.js'
 import { Calls } from './calls.js'
 import { TcpProxy } from './proxy.js'

@@ -2,6 +2,7 @@
 import { inspect } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { formatAddress } from '../../../src/base/address.js'
+import { pack } from '../../../src/messaging/broadcast/protocol.js'
 import {
   type Cluster,
   type ConnectOptions,
@@ -13,7 +14,6 @@ import {
   message,
   text,
 } from '../../../src/node/index.js'
-import { pack } from '../../../src/messaging/broadcast/protocol.js'
 import { memoryNetwork } from '../../../src/node/subpaths/testing.js'
 import { reserveAddress } from '../../support/ports.js'
 import { Authority } from '../../transport/tls-certificates.js'

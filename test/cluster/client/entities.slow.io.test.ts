@@ -1,6 +1,7 @@
 /** A client that addresses sharded entities. */
 
 import { expect, test } from 'vitest'
+import { systemClock } from '../../../src/base/time/clock.js'
 import { ShardRouter } from '../../../src/node/client/shard-router.js'
 import {
   type Cluster,
@@ -10,7 +11,6 @@ import {
   keepMajority,
 } from '../../../src/node/index.js'
 import { silent } from '../../../src/transport/network-options.js'
-import { systemClock } from '../../../src/base/time/clock.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 test('a client reaches entities, and follows them when their host leaves', async () => {

@@ -3,9 +3,9 @@ import { fork } from 'node:child_process'
 import { on, once } from 'node:events'
 import { setTimeout as elapse } from 'node:timers/promises'
 import { expect, it, onTestFinished } from 'vitest'
+import { Deferred } from '../../../src/base/time/deferred.js'
 import { CLIENT_LIMITS } from '../../../src/node/client/limits.js'
 import { type Cluster, joinCluster } from '../../../src/node/index.js'
-import { Deferred } from '../../../src/base/time/deferred.js'
 import { at } from '../support.js'
 
 async function start(nodeId: string, seed?: Cluster) {

@@ -1,8 +1,8 @@
 /** Detector statistics become invalid when the heartbeat settings change. */
 import { expect, it } from 'vitest'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { DetectionController } from '../../../src/cluster/detection/controller.js'
 import { resolveOptions } from '../../../src/cluster/options/resolve.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { HeartbeatOptions, PeerStatus } from '../../../src/transport/transport.js'
 import { FakeLink } from './beats.js'
 

@@ -1,6 +1,7 @@
 /** How network measurements determine heartbeat settings and events. */
 
 import { describe, expect, it } from 'vitest'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { DetectionController } from '../../../src/cluster/detection/controller.js'
 import { beatBytes } from '../../../src/cluster/detection/cost.js'
 import { DelayHistory, GENERATION_MS } from '../../../src/cluster/detection/delay-history.js'
@@ -11,7 +12,6 @@ import type { ShellEvent } from '../../../src/cluster/events/events.js'
 import type { MemberOptions } from '../../../src/cluster/options/member-options.js'
 import { resolveOptions } from '../../../src/cluster/options/resolve.js'
 import { configure, type Network, type Terms } from '../../../src/transport/detectors/quality/configurator.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { HeartbeatOptions, PeerStatus } from '../../../src/transport/transport.js'
 import { aMember } from '../../support/members.js'
 import { FakeLink, TIMES } from './beats.js'

@@ -1,9 +1,9 @@
 /** Whole nodes on a simulated network and one virtual clock: hours pass in seconds. */
 import { setImmediate as turn } from 'node:timers/promises'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { joinAsMember } from '../../../src/cluster/join-as-member.js'
 import type { Membership } from '../../../src/cluster/membership.js'
 import type { MemberOptions } from '../../../src/cluster/options/member-options.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import { sourcesOn } from '../../support/test-cluster.js'
 

@@ -5,13 +5,13 @@ import { appendFile, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { beforeEach, describe, expect, it } from 'vitest'
+import { type MachineClock, machineClock } from '../../../src/base/platform/host-clock.js'
 import { fileLease, fileLeaseBy } from '../../../src/cluster/lease/file-lease.js'
 import {
   appendRecord,
   LEASE_LOG_BYTES_LONG,
   LEASE_LOG_BYTES_MAX,
 } from '../../../src/cluster/lease/lease-log.js'
-import { type MachineClock, machineClock } from '../../../src/base/platform/host-clock.js'
 import { folderForTest } from '../../support/folders.js'
 
 let folder: string

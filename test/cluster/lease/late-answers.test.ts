@@ -1,11 +1,11 @@
 /** The lease renewer with a lease that responds late or never. */
 import { setImmediate as turn } from 'node:timers/promises'
 import { describe, expect, it, vi } from 'vitest'
+import { Deferred } from '../../../src/base/time/deferred.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
 import { LeaseRenewer } from '../../../src/cluster/lease/lease-renewer.js'
 import type { LeaseAnswer } from '../../../src/membership/model/machine-io.js'
-import { Deferred } from '../../../src/base/time/deferred.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 
 type Note = readonly string[] | undefined
 

@@ -1,9 +1,9 @@
 import { describe, expect, it } from 'vitest'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { Lease, LeaseReply } from '../../../src/cluster/lease/lease.js'
 import { LeaseRenewer } from '../../../src/cluster/lease/lease-renewer.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
 import type { LeaseAnswer } from '../../../src/membership/model/machine-io.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 
 const settle = () => new Promise<void>((resolve) => setImmediate(resolve))
 

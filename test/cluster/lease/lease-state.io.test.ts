@@ -2,13 +2,13 @@
 import { appendFileSync, mkdirSync, readdirSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { type MachineClock, machineClock } from '../../../src/base/platform/host-clock.js'
 import { fileLeaseBy } from '../../../src/cluster/lease/file-lease.js'
 import { appendRecord, LEASE_LOG_BYTES_LONG, LeaseLog } from '../../../src/cluster/lease/lease-log.js'
 import { LeaseState } from '../../../src/cluster/lease/lease-state.js'
 import { memoryLease } from '../../../src/cluster/lease/memory-lease.js'
 import { downingStrategy } from '../../../src/cluster/options/check-downing.js'
 import { leaseMajority } from '../../../src/cluster/options/lease-majority.js'
-import { type MachineClock, machineClock } from '../../../src/base/platform/host-clock.js'
 import { folderForTest } from '../../support/folders.js'
 
 const ignore = () => {}

@@ -1,8 +1,8 @@
 /** Exceptions of application code on nodes without a logger. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { type Cluster, connectCluster, joinCluster } from '../../../src/node/index.js'
 import { ExceptionWarnings } from '../../../src/messaging/exception-warnings.js'
 import { createTransport } from '../../../src/node/create-transport.js'
+import { type Cluster, connectCluster, joinCluster } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { recordingLogger } from '../support.js'
 

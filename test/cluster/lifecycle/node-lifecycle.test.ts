@@ -1,9 +1,9 @@
 /** What a process stores of its cluster, and what its next incarnation or process inherits. */
 import { expect, it } from 'vitest'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { StoredMember } from '../../../src/cluster/founding/last-members.js'
 import { NodeLifecycle } from '../../../src/cluster/lifecycle/node-lifecycle.js'
 import type { ClusterEvent } from '../../../src/membership/model/model.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { aMember, aState } from '../../support/members.js'
 
 const at = (n: number) => aMember(n).address

@@ -1,7 +1,7 @@
 /** Q9 in whole nodes. `SKEIN_ROLLOUT_SEEDS=300` runs that many seeds. */
 import { expect, test } from 'vitest'
-import { testCluster } from '../../../src/node/subpaths/testing.js'
 import { createRandom } from '../../../src/base/time/random.js'
+import { testCluster } from '../../../src/node/subpaths/testing.js'
 import { rollOutWithCrashes } from './rollout-with-crashes.js'
 
 const AWAY_MAX_MS = 15_000

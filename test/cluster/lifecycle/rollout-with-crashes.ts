@@ -1,7 +1,8 @@
 /** A seeded rolling restart in which pods crash. Every pod runs again, and the network has no fault. */
+
+import { pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 import type { Cluster } from '../../../src/node/index.js'
 import type { TestCluster, testCluster } from '../../../src/node/subpaths/testing.js'
-import { pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 
 /** Longer than the down-all deadline. */
 const SETTLE_MS = 40_000

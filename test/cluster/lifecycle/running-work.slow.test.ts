@@ -1,7 +1,7 @@
 /** What a shutdown waits for, and what it reports as cut off. */
 import { expect, it, onTestFinished } from 'vitest'
-import { type Cluster, keepMajority } from '../../../src/node/index.js'
 import { RunningWork } from '../../../src/messaging/flow/running-work.js'
+import { type Cluster, keepMajority } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 type Job = () => Promise<void>

@@ -1,10 +1,10 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { type Cluster, keepMajority, manual, text } from '../../../src/node/index.js'
+import type { TestCluster } from '../../../src/node/subpaths/testing.js'
 import { copiesMissing, inOrder } from '../../../src/services/snapshots/replication/placement.js'
 import type { Candidate } from '../../../src/services/units/allocation/placement.js'
 import { ShardAllocation } from '../../../src/services/units/allocation/shard-allocation.js'
-import type { TestCluster } from '../../../src/node/subpaths/testing.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { inZone } from './support.js'
 

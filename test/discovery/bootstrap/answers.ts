@@ -1,6 +1,7 @@
 /** Numbered nodes and the responses of their contact points. */
-import type { ContactAnswer } from '../../../src/discovery/bootstrap/contact.js'
+
 import type { Address } from '../../../src/base/address.js'
+import type { ContactAnswer } from '../../../src/discovery/bootstrap/contact.js'
 import { uidOf } from '../../support/members.js'
 
 export const point = (number: number): Address => ({ host: `10.0.0.${number}`, port: 7626 })

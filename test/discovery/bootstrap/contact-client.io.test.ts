@@ -3,11 +3,11 @@ import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it } from 'vitest'
+import type { Address } from '../../../src/base/address.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { ContactClient } from '../../../src/discovery/bootstrap/contact-client.js'
 import { PeriodicDiscovery } from '../../../src/discovery/bootstrap/periodic-discovery.js'
-import type { Address } from '../../../src/base/address.js'
 import type { ClusterState } from '../../../src/membership/model/model.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { waitFor } from '../../support/wait.js'
 
 const self = { uid: '0000000000000001', nodeId: 'n1', address: { host: '127.0.0.1', port: 1 } }

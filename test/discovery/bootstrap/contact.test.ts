@@ -1,7 +1,13 @@
 /** The contact point formats and the bootstrap options. */
 
 import { describe, expect, it } from 'vitest'
-import { askerText, contactJson, memberContact, readAsker, readContact } from '../../../src/discovery/bootstrap/contact.js'
+import {
+  askerText,
+  contactJson,
+  memberContact,
+  readAsker,
+  readContact,
+} from '../../../src/discovery/bootstrap/contact.js'
 import { resolveBootstrapOptions } from '../../../src/discovery/bootstrap/options.js'
 import { aMember, aState, uidOf } from '../../support/members.js'
 import { addressOf, answerOf } from './answers.js'

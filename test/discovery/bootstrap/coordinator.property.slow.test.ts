@@ -1,8 +1,8 @@
 /** Properties of formation by discovery, in virtual time. */
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import type { CoordinatorSettings } from '../../../src/discovery/bootstrap/coordinator.js'
 import { createRandom } from '../../../src/base/time/random.js'
+import type { CoordinatorSettings } from '../../../src/discovery/bootstrap/coordinator.js'
 import { World } from './world.js'
 
 const SEEDS = fc.nat(0x7fffffff)

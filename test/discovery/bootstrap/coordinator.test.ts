@@ -1,10 +1,10 @@
 /** The decisions of one bootstrap coordinator. */
 import { expect, test } from 'vitest'
+import type { Address } from '../../../src/base/address.js'
 import type { ContactAnswer } from '../../../src/discovery/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../../src/discovery/bootstrap/coordinator.js'
 import type { BootstrapEffect, BootstrapInput } from '../../../src/discovery/bootstrap/coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from '../../../src/discovery/bootstrap/limits.js'
-import type { Address } from '../../../src/base/address.js'
 import { uidOf } from '../../support/members.js'
 import { DEFAULTS } from './world.js'
 

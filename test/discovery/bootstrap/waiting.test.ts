@@ -1,11 +1,11 @@
 /** What a bootstrap coordinator waits for, what it probes meanwhile, and how it ends. */
 
 import { describe, expect, it } from 'vitest'
+import { formatAddress } from '../../../src/base/address.js'
 import type { ContactAnswer } from '../../../src/discovery/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../../src/discovery/bootstrap/coordinator.js'
 import type { BootstrapInput } from '../../../src/discovery/bootstrap/coordinator-io.js'
 import { waitingText } from '../../../src/discovery/bootstrap/waiting.js'
-import { formatAddress } from '../../../src/base/address.js'
 import { uidOf } from '../../support/members.js'
 import { addressOf, answerOf, nodeOf, point } from './answers.js'
 import { DEFAULTS } from './world.js'

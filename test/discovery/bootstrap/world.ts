@@ -1,13 +1,13 @@
 /** Runs real coordinators and membership machines in virtual time. Discovery and HTTP are simulated. */
 
+import type { Address, UniqueAddress } from '../../../src/base/address.js'
+import { formatAddress } from '../../../src/base/address.js'
+import type { Timer, VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { type ContactAnswer, memberContact } from '../../../src/discovery/bootstrap/contact.js'
 import { Coordinator, type CoordinatorSettings } from '../../../src/discovery/bootstrap/coordinator.js'
 import type { BootstrapEffect, BootstrapInput } from '../../../src/discovery/bootstrap/coordinator-io.js'
-import type { Address, UniqueAddress } from '../../../src/base/address.js'
-import { formatAddress } from '../../../src/base/address.js'
-import type { LastMember } from '../../../src/membership/model/settings.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
-import type { Timer, VirtualClock } from '../../../src/base/time/virtual-clock.js'
+import type { LastMember } from '../../../src/membership/model/settings.js'
 import { uidOf } from '../../support/members.js'
 
 export interface NodePlan {

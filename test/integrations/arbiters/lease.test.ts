@@ -1,11 +1,11 @@
 /** The lease on top of compare-and-swap, in virtual time. */
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
-import { leaseOn } from '../../../src/integrations/arbiters/lease.js'
+import { SkeinError } from '../../../src/base/errors.js'
+import { RealClock } from '../../../src/base/time/virtual-clock.js'
 import type { Lease } from '../../../src/cluster/lease/lease.js'
 import { LeaseRenewer } from '../../../src/cluster/lease/lease-renewer.js'
 import { memoryArbiter } from '../../../src/cluster/lease/memory-arbiter.js'
-import { SkeinError } from '../../../src/base/errors.js'
-import { RealClock } from '../../../src/base/time/virtual-clock.js'
+import { leaseOn } from '../../../src/integrations/arbiters/lease.js'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())

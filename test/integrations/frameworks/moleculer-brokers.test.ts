@@ -1,7 +1,7 @@
 /** A moleculer nodeID follows its broker to another member, in whatever order the evidence arrives. */
 import { expect, test } from 'vitest'
-import type { ClusterState, Member } from '../../../src/membership/model/model.js'
 import { KnownBrokers } from '../../../src/integrations/frameworks/moleculer/brokers.js'
+import type { ClusterState, Member } from '../../../src/membership/model/model.js'
 import { member, stateOf } from '../../messaging/routing/router-support.js'
 
 const [older, younger] = [member(1), member(2)]

@@ -5,7 +5,10 @@ import type { AddressInfo } from 'node:net'
 import { Server } from 'socket.io'
 import { io as connect, type Socket } from 'socket.io-client'
 import { describe, expect, onTestFinished, test } from 'vitest'
-import { createAdapter, type SocketIoAdapterOptions } from '../../../src/integrations/frameworks/socket-io/index.js'
+import {
+  createAdapter,
+  type SocketIoAdapterOptions,
+} from '../../../src/integrations/frameworks/socket-io/index.js'
 import { type Cluster, manual } from '../../../src/node/index.js'
 import type { TestClusterOptions } from '../../../src/node/subpaths/testing.js'
 import { nodesOf, SOON } from './support.js'

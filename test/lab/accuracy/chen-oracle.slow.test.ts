@@ -3,12 +3,12 @@
  * s interval, 1% loss and exponential delays with a mean of 20 ms.
  */
 import { expect, test } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
 import { acceptedBeats } from '../../../src/lab/accuracy/replay/beats.js'
 import { addQuality, Quality } from '../../../src/lab/accuracy/replay/quality.js'
 import { exponential } from '../../../src/lab/accuracy/trace/distributions.js'
 import { independentLoss } from '../../../src/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../src/base/time/random.js'
 
 const INTERVAL_MS = 1000
 const LOSS = 0.01

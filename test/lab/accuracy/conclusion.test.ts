@@ -1,6 +1,5 @@
 /** The conclusion of a benchmark run, and the options recommended for a trace. */
 import { describe, expect, it } from 'vitest'
-import { sentenceLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
 import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
 import { inputOf, settingsAnswer } from '../../../src/lab/accuracy/conclusion/settings-answer.js'
 import { edgeOutageNotes, withEndedOutage } from '../../../src/lab/accuracy/replay/edge-outages.js'
@@ -8,6 +7,7 @@ import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js
 import { recommend } from '../../../src/lab/accuracy/replay/recommend.js'
 import type { Recommendation } from '../../../src/lab/accuracy/result.js'
 import { LinkBuilder } from '../../../src/lab/accuracy/trace/trace.js'
+import { sentenceLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
 import { result } from './fixed-results.js'
 
 describe('the conclusion', () => {

@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest'
-import { detectorNamed } from '../../../src/lab/detectors/catalogue.js'
+import { createRandom } from '../../../src/base/time/random.js'
 import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
 import { meanInterval, mistakesInterval } from '../../../src/lab/accuracy/replay/confidence.js'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { sweep } from '../../../src/lab/accuracy/replay/sweep.js'
 import type { LinkTrace } from '../../../src/lab/accuracy/trace/trace.js'
-import { createRandom } from '../../../src/base/time/random.js'
+import { detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 
 const BLOCKS = 256
 

@@ -1,7 +1,6 @@
 /** For generated results, the conclusion, the tallies and the tables never contradict each other. */
 import { describe, expect, it } from 'vitest'
-import { conclusionLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
-import { overviewLines } from '../../../src/lab/commands/accuracy/overview-table.js'
+import { createRandom, type Random } from '../../../src/base/time/random.js'
 import type { Answer } from '../../../src/lab/accuracy/conclusion/answer.js'
 import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
 import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
@@ -10,7 +9,8 @@ import { resultJson } from '../../../src/lab/accuracy/result-json.js'
 import { SHIPPED } from '../../../src/lab/accuracy/scenarios.js'
 import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
 import { winnerOf } from '../../../src/lab/accuracy/summary/standing.js'
-import { createRandom, type Random } from '../../../src/base/time/random.js'
+import { conclusionLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
+import { overviewLines } from '../../../src/lab/commands/accuracy/overview-table.js'
 import { result } from './fixed-results.js'
 
 const SEEDS = Array.from({ length: 60 }, (_, seed) => seed + 1)

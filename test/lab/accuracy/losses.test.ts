@@ -1,7 +1,7 @@
 /** A trace has the losses that its file states. Inferred losses are marked, and doubtful ones have a reason. */
 import { describe, expect, it } from 'vitest'
-import { TraceDecoder } from '../../../src/lab/accuracy/trace/decode-trace.js'
 import { createRandom } from '../../../src/base/time/random.js'
+import { TraceDecoder } from '../../../src/lab/accuracy/trace/decode-trace.js'
 
 const START_MS = Date.UTC(2026, 0, 1)
 

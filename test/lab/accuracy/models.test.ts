@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
 import { detoured, sameZone } from '../../../src/lab/accuracy/trace/delay.js'
 import {
   burstLoss,
@@ -13,7 +14,6 @@ import {
   type StallModel,
 } from '../../../src/lab/accuracy/trace/stalls.js'
 import { type LinkPlan, synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../src/base/time/random.js'
 
 const LOST = Number.POSITIVE_INFINITY
 const PLAN: LinkPlan = {

@@ -1,5 +1,6 @@
 /** The paired comparison, on detectors whose true order is known. */
 import { expect, it } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
 import { contestsOf, headToHead, leadersOf } from '../../../src/lab/accuracy/conclusion/tally.js'
 import type { Candidate } from '../../../src/lab/accuracy/replay/candidates.js'
 import { withEqualTimes } from '../../../src/lab/accuracy/replay/equal-times.js'
@@ -11,7 +12,6 @@ import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
 import { sameZone } from '../../../src/lab/accuracy/trace/delay.js'
 import { independentLoss } from '../../../src/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../src/base/time/random.js'
 import { result } from './fixed-results.js'
 
 /** A timeout with its own random error of up to `noiseMs` after each heartbeat. */

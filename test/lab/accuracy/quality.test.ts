@@ -1,10 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 import { acceptedBeats } from '../../../src/lab/accuracy/replay/beats.js'
 import { freshnessPoints, readingsOf } from '../../../src/lab/accuracy/replay/freshness.js'
 import { type ObserverClock, pausingClock } from '../../../src/lab/accuracy/replay/observer-clock.js'
 import { addQuality, Quality, type QualityOptions } from '../../../src/lab/accuracy/replay/quality.js'
 import type { LinkTrace } from '../../../src/lab/accuracy/trace/trace.js'
+import { detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 
 const LOST = Number.POSITIVE_INFINITY
 

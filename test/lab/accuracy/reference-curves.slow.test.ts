@@ -5,9 +5,9 @@ import {
   qualityAt,
   REFERENCE_CURVES,
 } from '../../../bench/membership/accuracy/reference-points.mjs'
-import { type DetectorSettings, detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { recordedLinks } from '../../../src/lab/accuracy/replay/recorded.js'
+import { type DetectorSettings, detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 
 const SAMPLE: Readonly<Record<string, (point: { tdMs?: number; threshold?: number }) => boolean>> = {
   wide: ({ tdMs, threshold }) => tdMs === 300 || threshold === 4,

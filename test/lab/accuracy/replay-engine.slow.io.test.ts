@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { beforeEach, describe, expect, test } from 'vitest'
-import { detectorNamed } from '../../../src/lab/detectors/catalogue.js'
+import { createRandom } from '../../../src/base/time/random.js'
 import { acceptedBeats } from '../../../src/lab/accuracy/replay/beats.js'
 import {
   type ReplayTraceOptions,
@@ -17,7 +17,7 @@ import { wideArea } from '../../../src/lab/accuracy/trace/delay.js'
 import { heavyBurstLoss } from '../../../src/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../src/lab/accuracy/trace/synthesise.js'
 import { TraceWriter } from '../../../src/lab/accuracy/trace/trace-file.js'
-import { createRandom } from '../../../src/base/time/random.js'
+import { detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 import { folderForTest } from '../../support/folders.js'
 

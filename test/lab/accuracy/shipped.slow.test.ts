@@ -1,12 +1,12 @@
 /** The models of the systems as shipped, and the advice that follows from their results. */
 import { describe, expect, it } from 'vitest'
-import { conclusionLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
 import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
 import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
 import { runExperiment, type Setting } from '../../../src/lab/accuracy/protocols/experiment.js'
 import { shipped } from '../../../src/lab/accuracy/protocols/experiments/shipped.js'
 import { AT_EQUAL_TIME, QUIET_SKEIN, SHIPPED_SYSTEMS } from '../../../src/lab/accuracy/protocols/protocols.js'
 import { SHIPPED, type ShippedCondition } from '../../../src/lab/accuracy/scenarios.js'
+import { conclusionLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
 import { result } from './fixed-results.js'
 
 describe('the models', () => {

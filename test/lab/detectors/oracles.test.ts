@@ -1,20 +1,20 @@
 /** Checks each detector against calculated or published values. */
 import { describe, expect, it } from 'vitest'
+import { Reader } from '../../../src/base/options/reader.js'
 import { BertierDetector } from '../../../src/lab/detectors/bertier.js'
 import { detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 import { ChenDetector } from '../../../src/lab/detectors/chen.js'
-import type { FailureDetector } from '../../../src/transport/detectors/detector.js'
 import { FixedDetector } from '../../../src/lab/detectors/fixed.js'
 import { HistogramDetector } from '../../../src/lab/detectors/histogram.js'
 import { KappaDetector } from '../../../src/lab/detectors/kappa.js'
 import { PhiExponentialDetector } from '../../../src/lab/detectors/phi-exponential.js'
 import { PhiNormalDetector } from '../../../src/lab/detectors/phi-normal.js'
-import { PhiSentDetector } from '../../../src/transport/detectors/phi-sent.js'
 import { SelfTuningDetector } from '../../../src/lab/detectors/self-tuning.js'
 import { TwoWindowsDetector } from '../../../src/lab/detectors/two-windows.js'
 import { WeibullDetector } from '../../../src/lab/detectors/weibull.js'
+import type { FailureDetector } from '../../../src/transport/detectors/detector.js'
+import { PhiSentDetector } from '../../../src/transport/detectors/phi-sent.js'
 import { readHeartbeat } from '../../../src/transport/network-options.js'
-import { Reader } from '../../../src/base/options/reader.js'
 
 /** Heartbeats with these sequence numbers and arrivals, sent every 100 ms. */
 function feed(detector: FailureDetector, beats: readonly (readonly [sequence: number, arrivedMs: number])[]) {

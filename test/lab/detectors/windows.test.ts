@@ -1,7 +1,7 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { SampleWindow } from '../../../src/transport/detectors/sample-window.js'
 import { SortedWindow } from '../../../src/lab/detectors/sorted-window.js'
+import { SampleWindow } from '../../../src/transport/detectors/sample-window.js'
 
 const SAMPLES = fc.array(fc.integer({ min: 0, max: 50 }), { minLength: 1, maxLength: 100 })
 

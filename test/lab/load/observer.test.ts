@@ -1,8 +1,8 @@
 /** Convergence and false positives, as derived from node events. */
 import { beforeEach, describe, expect, it } from 'vitest'
 import type { ShellEvent } from '../../../src/cluster/events/events.js'
-import type { Member } from '../../../src/membership/model/model.js'
 import { Observer } from '../../../src/lab/load/observer.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { aMember } from '../../support/members.js'
 
 const [A, B, C] = ['a', 'b', 'c'].map((digit) => digit.repeat(16)) as [string, string, string]

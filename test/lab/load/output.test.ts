@@ -1,7 +1,7 @@
 /** What `skein load` prints once, and what it prints only on request. */
 import { expect, it } from 'vitest'
-import { overloadLines, resultLines } from '../../../src/lab/commands/load/result-lines.js'
 import { painter } from '../../../src/cli/style.js'
+import { overloadLines, resultLines } from '../../../src/lab/commands/load/result-lines.js'
 import { RepeatedWarnings } from '../../../src/lab/live/repeated-warnings.js'
 import { CUT, result } from './results.js'
 

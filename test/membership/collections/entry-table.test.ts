@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { makeUid, type Uid } from '../../../src/base/address.js'
 import { EntryTable } from '../../../src/membership/collections/entry-table.js'
 import { Slots } from '../../../src/membership/collections/slots.js'
-import { makeUid, type Uid } from '../../../src/base/address.js'
 import { ChangeLog } from '../../../src/membership/state/change-log.js'
 import { VersionVector } from '../../../src/membership/state/version-vector.js'
 

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { NO_UID } from '../../../src/base/address.js'
 import { prepareShutdown } from '../../../src/membership/convergence/cluster-shutdown.js'
 import { EpochAcks } from '../../../src/membership/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/membership/convergence/epochs.js'
@@ -7,7 +8,6 @@ import { TombstonePruning } from '../../../src/membership/convergence/tombstone-
 import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { InitialMembers } from '../../../src/membership/join/initial-members.js'
-import { NO_UID } from '../../../src/base/address.js'
 import { nextGeneration } from '../../../src/membership/state/lineage.js'
 import { numberOf, peer, range, Scene, type Setup, uid } from '../scene.js'
 

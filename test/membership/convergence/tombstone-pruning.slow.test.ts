@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { makeUid } from '../../../src/base/address.js'
 import { EPOCH_MS, type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
 
 /** Tombstones are kept for minutes instead of hours. */
 const KEEP_MS = 120_000

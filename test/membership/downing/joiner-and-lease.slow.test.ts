@@ -3,8 +3,8 @@
  * does not record it.
  */
 import { expect, it } from 'vitest'
-import { leaseMajorityRule } from '../../../src/membership/downing/strategies/lease-majority.js'
 import { Simulation } from '../../../src/lab/sim/simulation.js'
+import { leaseMajorityRule } from '../../../src/membership/downing/strategies/lease-majority.js'
 
 it.each([1, 2, 3])('the joiner does not acquire the lease and remove the others (seed %i)', (seed) => {
   const downing = leaseMajorityRule({

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
+import { makeUid } from '../../../src/base/address.js'
 import { Context } from '../../../src/membership/context/context.js'
 import { LeaseHolder } from '../../../src/membership/downing/lease/holder.js'
-import { makeUid } from '../../../src/base/address.js'
 import { settingsOf } from '../machines.js'
 
 it('suspends the release timer while the lease records a removal', () => {

@@ -1,8 +1,8 @@
 /** Under `leaseMajority`, other members decide if a pause has restarted the leader's timers. */
 import { expect, it } from 'vitest'
-import { leaseMajorityRule } from '../../../src/membership/downing/strategies/lease-majority.js'
 import type { LeaseClient } from '../../../src/lab/sim/lease.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { leaseMajorityRule } from '../../../src/membership/downing/strategies/lease-majority.js'
 
 const ttlMs = 10_000
 

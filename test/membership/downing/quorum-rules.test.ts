@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest'
+import { Simulation } from '../../../src/lab/sim/simulation.js'
 import { strategyOf } from '../../../src/membership/downing/by-name.js'
 import { cautionOf, decide, reverse } from '../../../src/membership/downing/decide.js'
 import { decideAll } from '../../../src/membership/downing/decide-all.js'
@@ -12,7 +13,6 @@ import { staticQuorum } from '../../../src/membership/downing/strategies/static-
 import { decideForSide } from '../../../src/membership/downing/verdict-checks.js'
 import type { DowningStrategy } from '../../../src/membership/model/downing-strategy.js'
 import { DOWNING_DECISIONS } from '../../../src/membership/model/model.js'
-import { Simulation } from '../../../src/lab/sim/simulation.js'
 import { Scene } from '../scene.js'
 import { cleanPartition, observe } from './partitions.js'
 

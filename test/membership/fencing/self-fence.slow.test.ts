@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
 const FENCE_MS = 5000

@@ -1,6 +1,7 @@
 /** Helpers for tests that start whole nodes in virtual time. Node `n` listens on port 7000 + n. */
-import type { LastMember, MachineSettings } from '../../../src/membership/model/settings.js'
+
 import type { SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import type { LastMember, MachineSettings } from '../../../src/membership/model/settings.js'
 
 export const at = (n: number) => ({ host: '10.0.0.1', port: 7000 + n })
 export const numbers = (count: number) => Array.from({ length: count }, (_, n) => n)

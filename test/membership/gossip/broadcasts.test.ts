@@ -1,8 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { CORE_LIMITS } from '../../../src/membership/model/limits.js'
 import { MACHINE_DEFAULTS } from '../../../src/membership/model/settings.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { TestMachines, type TestNode } from '../machines.js'
 
 const { broadcastKeepMs } = MACHINE_DEFAULTS

@@ -3,8 +3,8 @@
  */
 
 import { describe, expect, it } from 'vitest'
-import { CommittedSummary } from '../../../src/membership/gossip/committed-summary.js'
 import { makeUid, type Uid } from '../../../src/base/address.js'
+import { CommittedSummary } from '../../../src/membership/gossip/committed-summary.js'
 import type { Message } from '../../../src/membership/model/messages.js'
 import type { Delta } from '../../../src/membership/model/model.js'
 import { deltaSince, wholeState } from '../../../src/membership/state/deltas.js'

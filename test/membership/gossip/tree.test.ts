@@ -1,9 +1,9 @@
 /** The rules of dissemination in a large cluster, one component at a time. */
 import { describe, expect, it } from 'vitest'
+import { NO_UID, type Uid } from '../../../src/base/address.js'
 import { AggregationWindow } from '../../../src/membership/gossip/aggregation-window.js'
 import { GossipLinks } from '../../../src/membership/gossip/gossip-links.js'
 import { parentCandidates } from '../../../src/membership/gossip/tree-parent.js'
-import { NO_UID, type Uid } from '../../../src/base/address.js'
 import { openRollCall } from '../../../src/membership/reachability/roll-call-entries.js'
 import { deltaSince } from '../../../src/membership/state/deltas.js'
 import { delta, entry, numberOf, peer, range, Scene, uid } from '../scene.js'

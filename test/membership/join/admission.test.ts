@@ -1,7 +1,7 @@
 /** Joining nodes whose identity conflicts with a silent member. */
 import { expect, it } from 'vitest'
-import { Machine } from '../../../src/membership/machine.js'
 import { makeUid } from '../../../src/base/address.js'
+import { Machine } from '../../../src/membership/machine.js'
 import type { Message } from '../../../src/membership/model/messages.js'
 import { settingsOf } from '../machines.js'
 

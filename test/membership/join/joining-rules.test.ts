@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
+import { NO_UID } from '../../../src/base/address.js'
 import { FormationTracker } from '../../../src/membership/founding/formation-facts.js'
 import { Joining } from '../../../src/membership/join/joining.js'
-import { NO_UID } from '../../../src/base/address.js'
 import type { MemberStatus } from '../../../src/membership/model/model.js'
 import { at, delta, entry, peer, range, Scene, type Setup, uid } from '../scene.js'
 

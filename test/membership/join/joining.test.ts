@@ -1,7 +1,7 @@
 /** Tests which messages a joining node accepts, and from which peers. */
 import { expect, it } from 'vitest'
-import { Machine } from '../../../src/membership/machine.js'
 import { makeUid } from '../../../src/base/address.js'
+import { Machine } from '../../../src/membership/machine.js'
 import type { Input } from '../../../src/membership/model/machine-io.js'
 import type { Message } from '../../../src/membership/model/messages.js'
 import { settingsOf } from '../machines.js'

@@ -1,7 +1,7 @@
 /** Uids need only increase per nodeId. The clock provides a first guess. */
 import { expect, it } from 'vitest'
-import { Machine } from '../../../src/membership/machine.js'
 import { makeUid, type Uid } from '../../../src/base/address.js'
+import { Machine } from '../../../src/membership/machine.js'
 import type { Message } from '../../../src/membership/model/messages.js'
 import { settingsOf } from '../machines.js'
 

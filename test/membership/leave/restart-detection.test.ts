@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { RestartDetection } from '../../../src/membership/leave/restart-detection.js'
 import type { UniqueAddress } from '../../../src/base/address.js'
+import { RestartDetection } from '../../../src/membership/leave/restart-detection.js'
 import type { DownReason } from '../../../src/membership/model/model.js'
 import { at, entry, peer, Scene, uid } from '../scene.js'
 import { FULL_STEPS } from '../steps.js'

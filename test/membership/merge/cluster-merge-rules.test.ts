@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { ClusterMerge, notePeak } from '../../../src/membership/merge/cluster-merge.js'
 import type { UniqueAddress } from '../../../src/base/address.js'
+import { ClusterMerge, notePeak } from '../../../src/membership/merge/cluster-merge.js'
 import { digestOf } from '../../../src/membership/model/config-check.js'
 import type { ClusterCard } from '../../../src/membership/model/model.js'
 import { nextGeneration } from '../../../src/membership/state/lineage.js'

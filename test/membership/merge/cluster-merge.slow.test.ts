@@ -2,8 +2,6 @@
  * Two connected clusters of one name merge. The tests restart nodes that yield, as a live node does itself.
  */
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../../src/membership/downing/strategies/manual.js'
-import { unsafeAutoDown } from '../../../src/membership/downing/strategies/unsafe-auto-down.js'
 import type { Address } from '../../../src/base/address.js'
 import {
   type NodeOptions,
@@ -11,6 +9,8 @@ import {
   Simulation,
   type SimulationOptions,
 } from '../../../src/lab/sim/simulation.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
+import { unsafeAutoDown } from '../../../src/membership/downing/strategies/unsafe-auto-down.js'
 
 const at = (port: number): Address => ({ host: '10.0.0.1', port })
 const seeds = [7000, 7001, 7002, 7003, 7004, 7005].map(at)

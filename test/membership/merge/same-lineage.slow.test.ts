@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
+import { Simulation } from '../../../src/lab/sim/simulation.js'
 import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { ClusterMerge } from '../../../src/membership/merge/cluster-merge.js'
 import { shouldYield } from '../../../src/membership/state/lineage.js'
-import { Simulation } from '../../../src/lab/sim/simulation.js'
 import { at, peer, Scene, uid } from '../scene.js'
 
 const lineage = { generation: 0, founder: uid(1), peak: 3 }

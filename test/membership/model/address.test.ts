@@ -1,10 +1,10 @@
 import { isIPv6 } from 'node:net'
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { keepReferee } from '../../../src/membership/downing/strategies/keep-referee.js'
 import { addressKey, formatAddress, parseAddress, sameAddress } from '../../../src/base/address.js'
-import type { ObservedMember } from '../../../src/membership/model/downing-strategy.js'
 import { address, isLoopback, isUnspecified } from '../../../src/base/options/checks.js'
+import { keepReferee } from '../../../src/membership/downing/strategies/keep-referee.js'
+import type { ObservedMember } from '../../../src/membership/model/downing-strategy.js'
 
 const isSame = (a: string, b: string, port = 7000) =>
   sameAddress({ host: a, port: 7000 }, { host: b, port }) &&

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
-import { Context } from '../../../src/membership/context/context.js'
 import { makeUid } from '../../../src/base/address.js'
+import { Context } from '../../../src/membership/context/context.js'
 import { settingsOf } from '../machines.js'
 
 it('size-dependent delays grow with event loop lag, and recover afterwards', () => {

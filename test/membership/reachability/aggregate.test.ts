@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import type { Verdicts } from '../../../src/membership/context/verdicts.js'
 import { makeUid, NO_UID } from '../../../src/base/address.js'
+import type { Verdicts } from '../../../src/membership/context/verdicts.js'
 import { Overlay } from '../../../src/membership/overlay/overlay.js'
 import { computeVerdicts, degradedLinks } from '../../../src/membership/reachability/aggregate.js'
 import { ReplicatedState } from '../../../src/membership/state/replicated-state.js'

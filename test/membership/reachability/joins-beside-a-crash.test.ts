@@ -1,7 +1,7 @@
 /** A joiner has never heard a crashed member, so neither its join nor its leave may clear that member. */
 import { expect, it } from 'vitest'
-import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
 
 function crashOneOfTwo() {
   const sim = new Simulation({ seed: 1, seeds: 1, downing: manual() })

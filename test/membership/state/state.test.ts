@@ -1,15 +1,8 @@
 import { expect, it } from 'vitest'
+import { addressKey, isUid, lastUidOf, makeUid, NO_UID, parseAddress } from '../../../src/base/address.js'
 import { uidIndexOf } from '../../../src/membership/collections/uid-index.js'
 import { CommittedSummary } from '../../../src/membership/gossip/committed-summary.js'
 import { ringPositionsOf } from '../../../src/membership/gossip/link.js'
-import {
-  addressKey,
-  isUid,
-  lastUidOf,
-  makeUid,
-  NO_UID,
-  parseAddress,
-} from '../../../src/base/address.js'
 import { digestOf } from '../../../src/membership/model/config-check.js'
 import type { MemberEntry, PresenceEntry } from '../../../src/membership/model/model.js'
 import { deltaFor, deltaSince, wholeState } from '../../../src/membership/state/deltas.js'

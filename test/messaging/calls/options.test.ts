@@ -1,7 +1,7 @@
 /** How a call reads its options: at once, and with its parent. */
 import { describe, expect, it } from 'vitest'
-import { dispatch, type MessageContext, message, on } from '../../../src/node/index.js'
 import { sleep } from '../../../src/base/time/delays.js'
+import { dispatch, type MessageContext, message, on } from '../../../src/node/index.js'
 import { codeOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { addressOf, World, work } from '../instances/world.js'

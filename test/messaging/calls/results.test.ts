@@ -1,7 +1,14 @@
 /** No call ends well without its result, and each gets the time and the signal that it should. */
 import { Readable } from 'node:stream'
 import { describe, expect, it } from 'vitest'
-import { dispatch, type Interceptor, type MessageContext, message, on, text } from '../../../src/node/index.js'
+import {
+  dispatch,
+  type Interceptor,
+  type MessageContext,
+  message,
+  on,
+  text,
+} from '../../../src/node/index.js'
 import { codeOf, errorOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { World, work } from '../instances/world.js'

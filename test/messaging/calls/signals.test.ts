@@ -1,7 +1,7 @@
 /** When the signal of a handler aborts without a cancellation from its caller. */
 import { describe, expect, it } from 'vitest'
-import { type CreateTransportOptions, type HandlerContext, manual, message } from '../../../src/node/index.js'
 import { Deferred } from '../../../src/base/time/deferred.js'
+import { type CreateTransportOptions, type HandlerContext, manual, message } from '../../../src/node/index.js'
 import { codeOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { addressOf, World } from '../instances/world.js'

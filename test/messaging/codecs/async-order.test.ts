@@ -1,7 +1,7 @@
 /** The handlers of one sender's calls start in order, however long an asynchronous schema takes for each. */
 import { expect, it } from 'vitest'
-import { message } from '../../../src/node/index.js'
 import { sleep } from '../../../src/base/time/delays.js'
+import { message } from '../../../src/node/index.js'
 import { World } from '../instances/world.js'
 
 async function setUp() {

@@ -1,8 +1,8 @@
 /** The shortcuts for headers and names agree with the general functions, whatever came before. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { checkHeaders, decodeHeaders, stringifyHeaders } from '../../../src/messaging/headers.js'
 import { readName } from '../../../src/base/platform/utf8.js'
+import { checkHeaders, decodeHeaders, stringifyHeaders } from '../../../src/messaging/headers.js'
 
 const unit = fc.constantFrom(...'ab"\\,:{} \n\0é🧶', '\ud800')
 const names = fc.constantFrom('a', '1', '"', '__proto__')

@@ -3,9 +3,9 @@ import { deepStrictEqual } from 'node:assert'
 import { deserialize, serialize } from 'node:v8'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { message } from '../../../src/node/index.js'
 import { STRUCTURED_CODEC } from '../../../src/messaging/values/structured.js'
 import { StructuredReader } from '../../../src/messaging/values/structured-reader.js'
+import { message } from '../../../src/node/index.js'
 import { StateFormat } from '../../../src/services/units/state/state-format.js'
 
 const { encode, decode } = STRUCTURED_CODEC

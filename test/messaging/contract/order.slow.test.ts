@@ -1,8 +1,8 @@
 /** Order holds for each sender and handler on every path, at any size, while connections are cut. */
 import { expect, onTestFinished, test } from 'vitest'
-import { dispatch, message, on } from '../../../src/node/index.js'
-import { MESSAGING_LIMITS } from '../../../src/messaging/limits.js'
 import { createRandom } from '../../../src/base/time/random.js'
+import { MESSAGING_LIMITS } from '../../../src/messaging/limits.js'
+import { dispatch, message, on } from '../../../src/node/index.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { testCluster } from '../../support/test-cluster.js'
 

@@ -1,7 +1,7 @@
 /** Messages keep their order across the names of one peer, while the first dial of a name is in progress. */
 import { expect, it } from 'vitest'
-import { message } from '../../../src/node/index.js'
 import { DIAL_LIMITS } from '../../../src/messaging/dialing/limits.js'
+import { message } from '../../../src/node/index.js'
 import { addressOf, World } from '../instances/world.js'
 
 const start = message<number, number>('start')

@@ -1,8 +1,8 @@
 /** Peers of a standalone transport that crash and restart, on a simulated network and clock. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { systemClock } from '../../../src/base/time/clock.js'
 import type { MessageTransport } from '../../../src/messaging/message-transport.js'
 import { type CreateTransportOptions, createTransport } from '../../../src/node/create-transport.js'
-import { systemClock } from '../../../src/base/time/clock.js'
 import { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import type { TransportOptions } from '../../../src/transport/transport.js'
 

@@ -1,7 +1,7 @@
 /** However many calls and routers need an address that fails, its dials stay within the bound for that failure. */
 import { describe, expect, it } from 'vitest'
-import type { MessageTransport } from '../../../src/node/index.js'
 import { pick, randomInteger } from '../../../src/base/time/random.js'
+import type { MessageTransport } from '../../../src/node/index.js'
 import type { MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import { TcpProxy } from '../../application/without-cluster/proxy.js'
 import { TEST_SEED } from '../../support/seed.js'

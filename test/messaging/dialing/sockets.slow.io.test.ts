@@ -2,7 +2,12 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { type Address, type CreateTransportOptions, createTransport, message } from '../../../src/node/index.js'
+import {
+  type Address,
+  type CreateTransportOptions,
+  createTransport,
+  message,
+} from '../../../src/node/index.js'
 import { TRANSPORT_LIMITS } from '../../../src/transport/limits.js'
 import { errorOf } from '../../support/errors.js'
 import { startProxy } from '../../support/tcp-proxy.js'

@@ -1,9 +1,9 @@
 /** A caller without `listen`, and slow handshakes, on a simulated network and clock. */
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
+import { systemClock } from '../../../src/base/time/clock.js'
 import type { MessageTransport } from '../../../src/messaging/message-transport.js'
 import type { Sender } from '../../../src/messaging/types.js'
 import { type CreateTransportOptions, createTransport } from '../../../src/node/create-transport.js'
-import { systemClock } from '../../../src/base/time/clock.js'
 import type { LaneSocket } from '../../../src/transport/lane-socket.js'
 import { type EngineKind, MemoryNetwork } from '../../../src/transport/memory/memory-network.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'

@@ -1,7 +1,7 @@
 /** The queues and the back-pressure of handlers with `concurrency`, and of `for await` loops. */
 import { describe, expect, it } from 'vitest'
-import { type Cluster, message, type TypedTopic } from '../../../src/node/index.js'
 import { decodeFlowFrame, encodeFlowFrame } from '../../../src/messaging/flow/frames.js'
+import { type Cluster, message, type TypedTopic } from '../../../src/node/index.js'
 import { never, range, trio } from './support.js'
 
 const job = message<number, void>('job')

@@ -1,7 +1,7 @@
 /** Each kind of queue refuses what it cannot finish in time, and nothing else. */
 import { describe, expect, it } from 'vitest'
-import { dispatch, message, on } from '../../../src/node/index.js'
 import { LoadShedder } from '../../../src/messaging/flow/load-shedder.js'
+import { dispatch, message, on } from '../../../src/node/index.js'
 import { LaneWorld } from '../../transport/data/lane-world.js'
 import { addEndpoint } from '../endpoint-world.js'
 import { range, trio } from './support.js'

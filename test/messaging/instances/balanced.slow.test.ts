@@ -1,7 +1,7 @@
 /** A router on a balanced address, in virtual time. */
 import { describe, expect, it } from 'vitest'
-import type { CreateTransportOptions, Router } from '../../../src/node/index.js'
 import type { TransportRouterOptions } from '../../../src/messaging/instances/targets.js'
+import type { CreateTransportOptions, Router } from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { addBalancer } from '../../support/memory-balancer.js'
 import { addressOf, ENGINES, namesOf, World, work } from './world.js'

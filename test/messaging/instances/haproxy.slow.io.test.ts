@@ -2,7 +2,11 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { type CreateTransportOptions, createTransport, message } from '../../../src/node/subpaths/transport.js'
+import {
+  type CreateTransportOptions,
+  createTransport,
+  message,
+} from '../../../src/node/subpaths/transport.js'
 import { areInstalled, Programs } from '../../e2e/kubernetes/programs.js'
 import { reservePorts } from '../../support/ports.js'
 import { WAIT_MS, waitFor } from '../../support/wait.js'

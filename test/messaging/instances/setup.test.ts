@@ -1,7 +1,7 @@
 /** No call reaches a transport's handlers before its `setup` has finished. */
 import { expect, it } from 'vitest'
-import type { MessageTransport } from '../../../src/node/index.js'
 import { sleep } from '../../../src/base/time/delays.js'
+import type { MessageTransport } from '../../../src/node/index.js'
 import { addressOf, namesOf, World, work } from './world.js'
 
 it('holds direct calls until the handlers and the interceptors are in place', async () => {

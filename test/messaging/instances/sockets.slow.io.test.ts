@@ -2,7 +2,11 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import type { Address } from '../../../src/base/address.js'
 import { withNotes } from '../../../src/discovery/endpoint-notes.js'
-import { type CreateTransportOptions, createTransport, message } from '../../../src/node/subpaths/transport.js'
+import {
+  type CreateTransportOptions,
+  createTransport,
+  message,
+} from '../../../src/node/subpaths/transport.js'
 import { errorOf } from '../../support/errors.js'
 import { reserveAddress } from '../../support/ports.js'
 import { startProxy } from '../../support/tcp-proxy.js'

@@ -1,8 +1,8 @@
 /** How a transport's router finds its instances, and what happens to calls meanwhile. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, it } from 'vitest'
-import type { DeadLetter } from '../../../src/node/index.js'
 import { sleep } from '../../../src/base/time/delays.js'
+import type { DeadLetter } from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { addressOf, Directory, namesOf, World, work } from './world.js'
 

@@ -1,9 +1,9 @@
 /** A router's shares behind a balancer that chooses at random. */
 import { expect, test } from 'vitest'
 import { makeUid } from '../../../src/base/address.js'
+import { createRandom, pick } from '../../../src/base/time/random.js'
 import { Weights } from '../../../src/messaging/instances/weights.js'
 import type { RoutingStrategyName } from '../../../src/messaging/routing/strategy.js'
-import { createRandom, pick } from '../../../src/base/time/random.js'
 import { addBalancer } from '../../support/memory-balancer.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { addressOf, World, work } from './world.js'

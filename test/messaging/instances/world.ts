@@ -1,21 +1,21 @@
 /** Transports without a cluster, on the in-memory network and in virtual time. */
 import { onTestFinished } from 'vitest'
+import { type Address, makeUid, parseAddress } from '../../../src/base/address.js'
+import { sleep } from '../../../src/base/time/delays.js'
+import { createRandom } from '../../../src/base/time/random.js'
 import { joinAsMember } from '../../../src/cluster/join-as-member.js'
 import type { Membership } from '../../../src/cluster/membership.js'
 import type { MemberOptions } from '../../../src/cluster/options/member-options.js'
-import { type Address, makeUid, parseAddress } from '../../../src/base/address.js'
 import type { ContactPoint, Discovery } from '../../../src/discovery/discovery.js'
+import { startTransport } from '../../../src/node/create-transport.js'
 import {
   type CreateTransportOptions,
   type MessageTransport,
   message,
   type Router,
 } from '../../../src/node/index.js'
-import { startTransport } from '../../../src/node/create-transport.js'
 import { testNetwork } from '../../../src/node/test-cluster/test-network.js'
 import { TestTime } from '../../../src/node/test-cluster/test-time.js'
-import { sleep } from '../../../src/base/time/delays.js'
-import { createRandom } from '../../../src/base/time/random.js'
 import type { EngineKind } from '../../../src/transport/memory/memory-network.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
 import { TEST_SEED } from '../../support/seed.js'

@@ -1,10 +1,10 @@
 /** A peer that has disconnected keeps only its stream positions. */
 import { expect, onTestFinished, test } from 'vitest'
-import { isInUse } from '../../../src/node/client/pause-recovery.js'
 import { RelayedPeers } from '../../../src/messaging/relay/relayed-peers.js'
 import { RouteLog } from '../../../src/messaging/relay/route-log.js'
-import { silent } from '../../../src/transport/network-options.js'
+import { isInUse } from '../../../src/node/client/pause-recovery.js'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { LaneWorld } from '../../transport/data/lane-world.js'
 import { addEndpoint, textOf } from '../endpoint-world.js'
 

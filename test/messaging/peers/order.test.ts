@@ -1,8 +1,8 @@
 /** The calls of one topic keep their order across both lanes. */
 import { describe, expect, it } from 'vitest'
-import { MESSAGING_LIMITS } from '../../../src/messaging/limits.js'
 import { sleep } from '../../../src/base/time/delays.js'
 import { createRandom } from '../../../src/base/time/random.js'
+import { MESSAGING_LIMITS } from '../../../src/messaging/limits.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { LaneWorld, raggedSockets } from '../../transport/data/lane-world.js'
 import { addEndpoint, eventsOf } from '../endpoint-world.js'

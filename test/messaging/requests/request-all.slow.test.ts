@@ -1,9 +1,16 @@
 /** `requestAll` gives the same results with and without delegates. */
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { type Answers, type Cluster, type MessageContext, manual, message, text } from '../../../src/node/index.js'
 import { pack, packReplies, unpack, unpackReplies } from '../../../src/messaging/broadcast/protocol.js'
 import { ASK_TOPIC, type TopicTable } from '../../../src/messaging/dispatch/topics.js'
+import {
+  type Answers,
+  type Cluster,
+  type MessageContext,
+  manual,
+  message,
+  text,
+} from '../../../src/node/index.js'
 import type { TestCluster, TestClusterOptions } from '../../../src/node/subpaths/testing.js'
 import { testCluster } from '../../support/test-cluster.js'
 

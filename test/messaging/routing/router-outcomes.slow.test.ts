@@ -1,7 +1,12 @@
 /** Routers learn from the outcomes of their calls. */
 import { describe, expect, test } from 'vitest'
-import { message, type Router, type RouterOptions, type RouterRequestOptions } from '../../../src/node/index.js'
 import { createRandom } from '../../../src/base/time/random.js'
+import {
+  message,
+  type Router,
+  type RouterOptions,
+  type RouterRequestOptions,
+} from '../../../src/node/index.js'
 import { nodesOf } from '../../integrations/frameworks/support.js'
 import { ANSWER, failure, member, RouterRig, stateOf } from './router-support.js'
 

@@ -1,12 +1,12 @@
 /** Routers over simulated cluster membership, in virtual time. */
 import { describe, expect, it } from 'vitest'
 import { SkeinError } from '../../../src/base/errors.js'
+import { forkRandom } from '../../../src/base/time/random.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { CallMeter } from '../../../src/messaging/metering/call-meter.js'
 import { Pools } from '../../../src/messaging/routing/pools.js'
 import { createRouter, type Router } from '../../../src/messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../../src/messaging/routing/router-options.js'
-import { forkRandom } from '../../../src/base/time/random.js'
 
 const BYTES = Uint8Array.of(1)
 

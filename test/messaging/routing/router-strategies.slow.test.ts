@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
 import { Routee } from '../../../src/messaging/routing/routee.js'
 import { ROUTING_STRATEGIES, routingStrategy } from '../../../src/messaging/routing/strategy.js'
-import { createRandom } from '../../../src/base/time/random.js'
 import { member, routees } from './router-support.js'
 
 const names = (list: readonly Routee[]): string[] => list.map((r) => r.member.nodeId)

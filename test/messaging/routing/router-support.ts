@@ -1,15 +1,15 @@
 /** Fixtures for router tests: members, states and a messaging port with scripted results. */
 
 import { makeUid } from '../../../src/base/address.js'
-import type { ClusterState, Member, MemberStatus, RowStatus } from '../../../src/membership/model/model.js'
 import { SkeinError, type SkeinErrorCode } from '../../../src/base/errors.js'
+import { createRandom } from '../../../src/base/time/random.js'
+import type { ClusterState, Member, MemberStatus, RowStatus } from '../../../src/membership/model/model.js'
 import type { RequestOptions } from '../../../src/messaging/messaging.js'
 import { CallMeter } from '../../../src/messaging/metering/call-meter.js'
 import { Pools } from '../../../src/messaging/routing/pools.js'
 import { Routee } from '../../../src/messaging/routing/routee.js'
 import { createRouter, type Router } from '../../../src/messaging/routing/router.js'
 import { type RouterOptions, resolveRouterOptions } from '../../../src/messaging/routing/router-options.js'
-import { createRandom } from '../../../src/base/time/random.js'
 import { aMember } from '../../support/members.js'
 
 export interface MemberTraits {

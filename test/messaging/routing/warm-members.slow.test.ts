@@ -1,10 +1,10 @@
 /** Routers connect to some of their members in advance. Runs in virtual time. */
 import { afterEach, describe, expect, it } from 'vitest'
+import type { Deadline } from '../../../src/base/time/deadlines.js'
 import type { Member } from '../../../src/membership/model/model.js'
-import { type Cluster, manual, text } from '../../../src/node/index.js'
 import { Routees } from '../../../src/messaging/routing/routees.js'
 import { WarmMembers } from '../../../src/messaging/routing/warm-members.js'
-import type { Deadline } from '../../../src/base/time/deadlines.js'
+import { type Cluster, manual, text } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const IDLE_MS = 4000

@@ -6,6 +6,7 @@
  */
 
 import { describe, expect, it } from 'vitest'
+import { createRandom, pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 import type { Member } from '../../../src/membership/model/model.js'
 import { message } from '../../../src/messaging/codecs/message-type.js'
 import type { ResolvedMessagingOptions } from '../../../src/messaging/options.js'
@@ -17,7 +18,6 @@ import {
   resolveRouterOptions,
 } from '../../../src/messaging/routing/router-options.js'
 import type { MessageContext } from '../../../src/messaging/types.js'
-import { createRandom, pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 import { STAGE_BODY_BYTES, STAGE_HEADERS_BYTES } from '../../../src/transport/data/stage.js'
 import { DATA_LIMITS } from '../../../src/transport/limits.js'
 import { BODY_AT, CHUNK_HEAD_BYTES, DataKind, FLAGS_AT } from '../../../src/wire/data-frame.js'

@@ -2,8 +2,8 @@
 import { EventEmitter, on, once } from 'node:events'
 import { PassThrough } from 'node:stream'
 import { describe, expect, it } from 'vitest'
-import { type HandlerContext, type Interceptor, message } from '../../../src/node/index.js'
 import { sleep } from '../../../src/base/time/delays.js'
+import { type HandlerContext, type Interceptor, message } from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { World, work } from '../instances/world.js'
 

@@ -1,8 +1,8 @@
 /** Declared streams between transports, in virtual time. The contract of callers has the common cases. */
 import { describe, expect, it } from 'vitest'
 import { z } from 'zod'
-import { type MessageContext, message } from '../../../src/node/index.js'
 import { sleep } from '../../../src/base/time/delays.js'
+import { type MessageContext, message } from '../../../src/node/index.js'
 import { codeOf, errorOf } from '../../support/errors.js'
 import { addressOf, Directory, World } from '../instances/world.js'
 

@@ -2,8 +2,8 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { Readable } from 'node:stream'
 import { describe, expect, it } from 'vitest'
-import { type Interceptor, message } from '../../../src/node/index.js'
 import { sleep } from '../../../src/base/time/delays.js'
+import { type Interceptor, message } from '../../../src/node/index.js'
 import { addressOf, World } from '../instances/world.js'
 
 const storage = new AsyncLocalStorage<string>()

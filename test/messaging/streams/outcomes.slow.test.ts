@@ -3,8 +3,8 @@
  * outcome once, and nothing stays open. `SKEIN_STREAM_SEEDS` sets the number of seeds.
  */
 import { expect, it } from 'vitest'
-import { type Interceptor, message } from '../../../src/node/index.js'
 import { pick, randomInteger } from '../../../src/base/time/random.js'
+import { type Interceptor, message } from '../../../src/node/index.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { addressOf, World } from '../instances/world.js'
 import { ScriptedStream } from './scripted-stream.js'

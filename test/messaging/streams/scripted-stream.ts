@@ -1,11 +1,11 @@
 /** One stream whose ends follow a drawn script, and the rules that their observations must obey. */
 import { getEventListeners } from 'node:events'
 import { expect } from 'vitest'
-import { type MessageContext, type MessageTransport, message, type Peer } from '../../../src/node/index.js'
 import { Deferred } from '../../../src/base/time/deferred.js'
 import { sleep } from '../../../src/base/time/delays.js'
 import { pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 import type { Clock } from '../../../src/base/time/virtual-clock.js'
+import { type MessageContext, type MessageTransport, message, type Peer } from '../../../src/node/index.js'
 
 const ALL = Number.POSITIVE_INFINITY
 

@@ -2,10 +2,10 @@
 import { createHook } from 'node:async_hooks'
 import { once } from 'node:events'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { message } from '../../../src/node/index.js'
 import { ValueChunks } from '../../../src/messaging/codecs/value-chunks.js'
 import { ValueReader } from '../../../src/messaging/codecs/value-reader.js'
 import { chunkOf } from '../../../src/messaging/streams/value-writing.js'
+import { message } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { all } from '../codecs/codec-support.js'
 

@@ -6,8 +6,8 @@ import {
   type JoinOptions,
   joinCluster,
 } from '../../../src/node/index.js'
-import { silent } from '../../../src/transport/network-options.js'
 import { nativeAvailable } from '../../../src/transport/native/load.js'
+import { silent } from '../../../src/transport/network-options.js'
 
 export const listen = '127.0.0.1:0'
 export const patient = { timeoutMs: 30_000 }

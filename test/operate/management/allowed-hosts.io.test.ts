@@ -2,6 +2,7 @@
 import { request } from 'node:http'
 import { Command } from 'commander'
 import { expect, onTestFinished, test } from 'vitest'
+import { isLoopback } from '../../../src/base/options/checks.js'
 import { addSettingFlags } from '../../../src/cli/setting-flags.js'
 import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { joinCluster } from '../../../src/node/join-cluster.js'
@@ -9,7 +10,6 @@ import { managementFault, managementOptions } from '../../../src/node/settings/m
 import { MANAGEMENT_SETTINGS } from '../../../src/node/settings/table.js'
 import { AllowedHosts } from '../../../src/operate/management/allowed-hosts.js'
 import { resolveManagementOptions } from '../../../src/operate/management/options.js'
-import { isLoopback } from '../../../src/base/options/checks.js'
 import { QUICK } from '../../cluster/support.js'
 import { reservePorts } from '../../support/ports.js'
 

@@ -1,8 +1,8 @@
 /** The request and response contract of both HTTP servers. */
 import { Counter, Registry } from 'prom-client'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import type { Membership } from '../../../src/cluster/membership.js'
 import { formatAddress } from '../../../src/base/address.js'
+import type { Membership } from '../../../src/cluster/membership.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
 import { Nodes, recordingLogger } from '../../cluster/support.js'
 import { waitFor } from '../../support/wait.js'

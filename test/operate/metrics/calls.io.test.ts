@@ -2,11 +2,11 @@
 
 import { Registry } from 'prom-client'
 import { expect, test, vi } from 'vitest'
+import { requireHere } from '../../../src/base/package-files.js'
 import { connectCluster, dispatch, joinCluster, message, on } from '../../../src/node/index.js'
 import { callRates } from '../../../src/operate/management/dashboard/view/call-rates.js'
 import { serveManagement } from '../../../src/operate/management/server.js'
 import { collectCluster } from '../../../src/operate/metrics/prometheus.js'
-import { requireHere } from '../../../src/base/package-files.js'
 import { nodesOf } from '../../integrations/frameworks/support.js'
 import { figure, scrape } from './scrape.js'
 

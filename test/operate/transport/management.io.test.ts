@@ -1,11 +1,16 @@
 /** The management server and the metrics of a transport without a cluster, on real sockets. */
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { type CreateTransportOptions, createTransport, message, serveControl } from '../../../src/node/index.js'
+import { Deferred } from '../../../src/base/time/deferred.js'
+import {
+  type CreateTransportOptions,
+  createTransport,
+  message,
+  serveControl,
+} from '../../../src/node/index.js'
 import { serveManagement } from '../../../src/operate/management/index.js'
 import { ROUTES } from '../../../src/operate/management/routes.js'
 import { collectCluster } from '../../../src/operate/metrics/index.js'
 import { meterCluster } from '../../../src/operate/otel/index.js'
-import { Deferred } from '../../../src/base/time/deferred.js'
 
 const price = message<{ sku?: string }, number>('price')
 const listen = '127.0.0.1:0'

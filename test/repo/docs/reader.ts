@@ -33,7 +33,8 @@ export const TURN_TIMEOUT_MS = 600_000
 
 /** A new folder with the package installed and these snippets in it. The caller removes it. */
 export function folderWith(snippets: readonly Snippet[]): string {
-  if (!existsSync(join(ROOT, 'dist/entries/index.js'))) throw new Error('dist is missing: run "npm run build" first')
+  if (!existsSync(join(ROOT, 'dist/entries/index.js')))
+    throw new Error('dist is missing: run "npm run build" first')
   const folder = mkdtempSync(join(tmpdir(), 'skein-readme-'))
   mkdirSync(join(folder, 'node_modules'))
   symlinkSync(ROOT, join(folder, 'node_modules/skein'), 'dir')

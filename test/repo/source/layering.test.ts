@@ -4,77 +4,81 @@ import ts from 'typescript'
 import { describe, expect, test } from 'vitest'
 import { sourceFiles } from './tree.js'
 
-const BASE = 'errors platform time options core/model'
+/** The folders of `src`. Each may import only those before it. `main.ts`, the executable, is on top. */
+const FOLDERS =
+  'base membership wire transport discovery messaging cluster services operate node integrations cli lab'.split(
+    ' ',
+  )
+
+const BASE = 'base membership/model'
 const SERVICE = `${BASE} wire messaging cluster`
-const PAGE = 'page lab/report npm:@observablehq/plot'
+const PAGE = 'operate/page lab/report npm:@observablehq/plot'
 
 /**
- * Maps each folder of `src` to what it may import from outside itself: folders with their sub-folders, `node:`
- * for built-in modules, and `npm:` packages. A file follows the row of its innermost listed folder.
+ * The stricter rules within that order. Each row says what a folder may import from outside itself: folders with
+ * their sub-folders, `node:` for built-in modules, and `npm:` packages. A file follows its innermost listed folder.
  */
 const LAYERS: Readonly<Record<string, string>> = {
-  errors: '',
-  time: 'node:',
-  core: '',
-  detectors: '',
-  page: '',
-  platform: 'node:',
-  wire: 'core npm:flatbuffers',
-  transport: 'errors platform time core/model detectors wire node:',
-  options: 'errors time core/model transport node:',
-  messaging: `${BASE} wire transport discovery node: npm:flatbuffers`,
-  cluster: `${BASE} core detectors wire transport messaging node:`,
-  client: `${BASE} wire/data-frame wire/json transport messaging cluster services/directory services/units node/create-transport node:`,
+  base: 'node:',
+  membership: 'base/address base/hash base/boolean-result',
+  wire: 'base/address base/hash membership npm:flatbuffers',
+  transport: `${BASE} wire node:`,
+  'transport/detectors': '',
   discovery: `${BASE} node:`,
-  bootstrap: `${BASE} core/founding wire/json wire/previous-release transport discovery node:`,
-  arbiters: `${BASE} wire/json discovery cluster/lease node:`,
+  'discovery/bootstrap': `${BASE} membership/founding wire/json wire/previous-release transport discovery node:`,
+  messaging: `${BASE} wire transport discovery node: npm:flatbuffers`,
+  cluster: 'base membership wire transport messaging node:',
 
   'services/storage': `${BASE} wire node: npm:classic-level`,
   'services/directory': `${SERVICE} services/storage node:`,
   'services/sessions': `${SERVICE} transport/limits services/storage`,
-  'services/authority/protocol': 'core wire/previous-release',
-  'services/authority': `${SERVICE} core services/storage services/directory node:`,
-  'services/snapshots': `${SERVICE} core services/storage services/directory services/authority node:`,
+  'services/authority/protocol':
+    'base/address base/hash base/boolean-result membership wire/previous-release',
+  'services/authority': `${SERVICE} membership services/storage services/directory node:`,
+  'services/snapshots': `${SERVICE} membership services/storage services/directory services/authority node:`,
   'services/access': `${SERVICE} services/storage services/directory services/authority services/snapshots`,
-  'services/standby/protocol': 'core/model',
+  'services/standby/protocol': 'base/address membership/model',
   'services/standby': `${SERVICE} services/authority`,
   'services/coordination': `${SERVICE} services/authority services/standby`,
-  'services/units/allocation': 'core/model services/units/limits wire/previous-release',
-  'services/units': `${SERVICE} core/downing services/directory services/authority services/standby services/coordination services/snapshots services/access node:`,
+  'services/units/allocation':
+    'base/address base/hash membership/model services/units/limits wire/previous-release',
+  'services/units': `${SERVICE} membership/downing services/directory services/authority services/standby services/coordination services/snapshots services/access node:`,
   'services/locks': `${SERVICE} services/directory services/authority services/standby services/coordination services/units`,
   'services/ownership': `${SERVICE} services/directory services/coordination services/units services/locks`,
-  'services/assembly': `${SERVICE} core services`,
+  'services/assembly': `${SERVICE} membership services`,
   'services/topics': `${SERVICE} services/directory`,
 
-  'operate/control-socket': `${BASE} core transport cluster node:`,
-  'operate/metrics': `${BASE} core transport messaging cluster client/client client/observed-client
-    operate/control-socket/check-member npm:prom-client`,
-  'operate/otel': `${BASE} messaging cluster client/client operate/metrics node: npm:@opentelemetry/api`,
+  'operate/page': '',
+  'operate/client': `${BASE} messaging cluster services/units`,
+  'operate/control-socket': 'base membership transport cluster node:',
+  'operate/metrics': `base membership transport messaging cluster operate/client operate/control-socket/check-member
+    npm:prom-client`,
+  'operate/otel': `${BASE} messaging cluster operate/client operate/metrics node: npm:@opentelemetry/api`,
   'operate/management': `${BASE} transport messaging/observed messaging/message-transport cluster operate/control-socket operate/metrics node: npm:ws`,
-  'operate/management/api-types': 'core transport/transport cluster bootstrap operate',
+  'operate/management/api-types': 'base membership transport/transport cluster discovery/bootstrap operate',
   'operate/management/dashboard':
-    'page core options transport/transport cluster operate/management/transport-status',
+    'base membership transport/transport cluster operate/page operate/management/transport-status',
 
-  node: `${BASE} transport messaging cluster bootstrap services operate node:`,
-  'node/settings': `${BASE} core/downing transport cluster bootstrap discovery operate node node:`,
-  frameworks: `${BASE} wire/previous-release messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
-  'test-cluster': `${BASE} core transport/memory cluster services node node:`,
-  index: `${SERVICE} core detectors transport client bootstrap services operate node`,
-  subpaths: `${BASE} core detectors transport messaging cluster node/create-transport test-cluster index`,
+  node: 'base membership transport discovery messaging cluster services operate node:',
+  'node/client': `${BASE} wire/data-frame wire/json transport messaging cluster services/directory services/units operate/client node/create-transport node:`,
+  'integrations/arbiters': `${BASE} wire/json discovery cluster/lease node:`,
+  'integrations/frameworks': `${BASE} wire/previous-release messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
+  cli: `${SERVICE} membership transport discovery services operate node integrations/arbiters node: npm:commander npm:ws
+    npm:@bomb.sh/tab`,
 
-  'lab/live': 'node: errors time',
-  'lab/report': 'core/work-counts node:',
-  'lab/sim':
-    'errors time options core detectors wire transport messaging cluster services lab/report/work-per-node node:',
-  'lab/accuracy': `${BASE} core detectors wire transport cluster page lab/sim lab/live lab/report node:`,
-  'lab/load': `${BASE} core wire transport/native transport/net transport/unix messaging cluster
-    transport/own-certificate transport/tls-options transport/transport services/units
-    services/authority/protocol/timing node index subpaths page lab/live lab/report node:`,
+  'lab/detectors': 'base/platform/node-version transport/detectors',
+  'lab/live': 'base node:',
+  'lab/report': 'membership/work-counts node:',
+  'lab/sim': `${SERVICE} membership transport services lab/report/work-per-node node:`,
+  'lab/accuracy':
+    'base membership wire transport cluster operate/page lab/detectors lab/sim lab/live lab/report node:',
+  'lab/load': `${SERVICE} membership transport services/units services/authority/protocol/timing node operate/page
+    lab/live lab/report node:`,
   'lab/report/page': PAGE,
   'lab/accuracy/report/page': `${PAGE} lab/accuracy`,
   'lab/load/report/page': `${PAGE} lab/load`,
-  cli: `${SERVICE} core detectors transport discovery bootstrap arbiters services operate node page lab node:
-    npm:commander npm:ws npm:@bomb.sh/tab`,
+  'lab/commands': `${FOLDERS.join(' ')} node: npm:commander`,
+  main: 'base cli lab/commands',
 }
 
 /**
@@ -83,7 +87,7 @@ const LAYERS: Readonly<Record<string, string>> = {
  * folder, because streams have that option too.
  */
 const INNER_LAYERS: Readonly<Record<string, string>> = {
-  core: `model input-kinds work-counts collections state quorum overlay context convergence founding reachability
+  membership: `model input-kinds work-counts collections state quorum overlay context convergence founding reachability
     data-centers downing gossip join merge leave fencing view`,
   cluster: `diagnostics/authority-facts diagnostics/ownership diagnostics/work-waits diagnostics/unit-faults
     events/events limits text events death-watches waits detection diagnostics lease founding options messaging
@@ -137,6 +141,17 @@ describe('TypeScript', () => {
     expect(typescript.filter(({ layer }) => layer === undefined).map(({ path }) => path)).toEqual([])
   })
 
+  test('src has only the listed folders, and none imports a later one', () => {
+    const rankOf = (module: string) => [...FOLDERS, 'main'].indexOf(module.split('/')[0] as string)
+    expect(typescript.filter(({ path }) => rankOf(moduleOf(path)) < 0).map(({ path }) => path)).toEqual([])
+    const backwards = typescript.flatMap(({ path, imports }) =>
+      imports
+        .filter((module) => rankOf(module) > rankOf(moduleOf(path)))
+        .map((module) => `${path} imports ${module}`),
+    )
+    expect(backwards).toEqual([])
+  })
+
   test.each(Object.entries(LAYERS))('%s imports only what its row allows', (layer, row) => {
     const allowed = [layer, ...row.split(/\s+/)]
     expect(violations(layer, (module) => allowed.some((folder) => isWithin(module, folder)))).toEqual([])
@@ -150,7 +165,7 @@ describe('TypeScript', () => {
 
   test('the rule sees type imports, re-exports and dynamic imports', () => {
     const text = `import type { A } from '../cluster/a.js'\nexport { b } from './b.js'\nconst c = import('node:fs')\n`
-    expect(importsOf('src/membership/x.ts', text)).toEqual(['cluster/a', 'core/b', 'node:'])
+    expect(importsOf('src/membership/x.ts', text)).toEqual(['cluster/a', 'membership/b', 'node:'])
   })
 })
 

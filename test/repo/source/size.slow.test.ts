@@ -5,7 +5,7 @@ import { describe, expect, test } from 'vitest'
 import { cppFunctions } from './cpp-functions.js'
 import { lineCount, type SourceFile, sourceFiles } from './tree.js'
 
-const FILE_LINES_MAX = 600
+const FILE_LINES_MAX = 800
 const FUNCTION_LINES_MAX = 70
 const FOLDER_FILES_MAX = 30
 

@@ -1,7 +1,7 @@
 /** Failures of the snapshot store that are no fault of one member (X1, X3). All times are virtual. */
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { Cluster } from '../../../src/node/index.js'
 import { TopicTable } from '../../../src/messaging/dispatch/topics.js'
+import type { Cluster } from '../../../src/node/index.js'
 import { objectSnapshots } from '../../../src/services/snapshots/object/object-snapshots.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { makeObjects } from '../snapshots/objects.js'

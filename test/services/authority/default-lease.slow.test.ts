@@ -1,7 +1,11 @@
 /** The default lease (R5 to R7): how soon work moves, and what does not move it. All times are virtual. */
 import { describe, expect, test } from 'vitest'
 import { type Cluster, keepMajority, manual } from '../../../src/node/index.js'
-import { memoryArbiter, type TestCluster, type TestClusterOptions } from '../../../src/node/subpaths/testing.js'
+import {
+  memoryArbiter,
+  type TestCluster,
+  type TestClusterOptions,
+} from '../../../src/node/subpaths/testing.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { testCluster } from '../../support/test-cluster.js'
 

@@ -3,9 +3,9 @@
  * minutes. `SKEIN_FAILOVER_SEEDS=100` runs that many seeds, from `SKEIN_TEST_SEED` on, with an hour each.
  */
 import { describe, expect, it } from 'vitest'
+import { createRandom, pick, randomInteger } from '../../../src/base/time/random.js'
 import { type Cluster, keepMajority } from '../../../src/node/index.js'
 import type { TestCluster } from '../../../src/node/subpaths/testing.js'
-import { createRandom, pick, randomInteger } from '../../../src/base/time/random.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { DISKS, deploy } from './deployment.js'
 

@@ -5,6 +5,8 @@
  * record under the basic rules.
  */
 import { expect, test } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { Member } from '../../../src/membership/model/model.js'
 import {
   decodeMessage,
@@ -25,8 +27,6 @@ import {
   compareRecords,
   holdersOf,
 } from '../../../src/services/authority/protocol/record.js'
-import { createRandom } from '../../../src/base/time/random.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { uidOf } from '../../support/members.js'
 
 const LEASE_MS = 1000

@@ -1,7 +1,7 @@
 /** A process that restarts with its `dataDir` waits for no lease. All times are virtual. */
 import { expect, onTestFinished, test } from 'vitest'
-import { dispatch, message, on } from '../../../src/node/index.js'
 import { DefaultLogger } from '../../../src/base/options/default-logger.js'
+import { dispatch, message, on } from '../../../src/node/index.js'
 import type { TestCluster } from '../../../src/node/subpaths/testing.js'
 import { DiskInMemory } from '../../../src/node/test-cluster/memory-storage.js'
 import { testNetwork } from '../../../src/node/test-cluster/test-network.js'

@@ -2,12 +2,12 @@
 import { expect, test } from 'vitest'
 import { memoryArbiter } from '../../../src/cluster/lease/memory-arbiter.js'
 import type { Cluster } from '../../../src/node/index.js'
-import { silent } from '../../../src/transport/network-options.js'
 import { DiskInMemory } from '../../../src/node/test-cluster/memory-storage.js'
 import type { TestCluster, TestNodeOptions } from '../../../src/node/test-cluster/test-cluster.js'
 import { testNetwork } from '../../../src/node/test-cluster/test-network.js'
 import { TestProcess, type TestWorld } from '../../../src/node/test-cluster/test-process.js'
 import { TestTime } from '../../../src/node/test-cluster/test-time.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { TEST_SEED } from '../../support/seed.js'
 import { sourcesOn } from '../../support/test-cluster.js'
 

@@ -2,11 +2,11 @@
 import { setImmediate } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { SkeinError } from '../../../src/base/errors.js'
+import { createRandom } from '../../../src/base/time/random.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
 import { UnitMessages } from '../../../src/services/units/delivery/unit-proxy.js'
 import { LOCATIONS_TOPIC, serveShardLocations } from '../../../src/services/units/sharding/shard-locations.js'
-import { createRandom } from '../../../src/base/time/random.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { ScriptedNode } from '../units/scripted-node.js'
 import { memberOf } from './staged-node.js'
 

@@ -1,12 +1,12 @@
 /** Replicas in virtual time, on a network with delay, loss, duplication and partitions. */
 import type { Uid } from '../../../src/base/address.js'
+import { createRandom } from '../../../src/base/time/random.js'
+import { type Timer, VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { decodeMessage, encodeMessage } from '../../../src/services/directory/codec.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { jsonOf } from '../../../src/services/directory/record.js'
 import { Replica } from '../../../src/services/directory/replica.js'
 import type { ReplicaEffect, ReplicaInput, WireRecord } from '../../../src/services/directory/replica-io.js'
-import { createRandom } from '../../../src/base/time/random.js'
-import { type Timer, VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { uidOf } from '../../support/members.js'
 
 interface Node {

@@ -1,8 +1,8 @@
 /** Locks and elections on whole nodes, in virtual time. */
 import { describe, expect, it } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
 import { type Cluster, keepMajority, type Lock, manual, type Tenure } from '../../../src/node/index.js'
 import type { TestCluster } from '../../../src/node/subpaths/testing.js'
-import { createRandom } from '../../../src/base/time/random.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const downing = keepMajority({ stableAfterMs: 4000 })

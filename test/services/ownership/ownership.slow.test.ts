@@ -2,9 +2,9 @@
 
 import { expect, onTestFinished, test } from 'vitest'
 import type { Cluster } from '../../../src/node/index.js'
+import type { TestCluster } from '../../../src/node/subpaths/testing.js'
 import { decodeInventory } from '../../../src/services/ownership/inventory.js'
 import { OWNERSHIP_LIMITS } from '../../../src/services/ownership/limits.js'
-import type { TestCluster } from '../../../src/node/subpaths/testing.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const query = (run: Pick<TestCluster, 'advanceUntil'>, node: Cluster, prefix = '') =>

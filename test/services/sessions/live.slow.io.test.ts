@@ -1,7 +1,7 @@
 /** Sessions between real nodes: retransmission, restarts and loss reports. */
 import { afterEach, describe, expect, it } from 'vitest'
-import { type Cluster, type JoinOptions, joinCluster, manual } from '../../../src/node/index.js'
 import type { DeadLetter } from '../../../src/messaging/messaging.js'
+import { type Cluster, type JoinOptions, joinCluster, manual } from '../../../src/node/index.js'
 import { memoryNetwork } from '../../../src/node/subpaths/testing.js'
 import { NATIVE_MISSING, QUICK } from '../../cluster/support.js'
 import { folderForFile } from '../../support/folders.js'

@@ -1,5 +1,7 @@
 /** One node's sessions in virtual time. The test supplies the frames of all peers. */
 import { onTestFinished, vi } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { Handler, Sender } from '../../../src/messaging/messaging.js'
 import { writeEntry } from '../../../src/services/sessions/entries.js'
 import {
@@ -16,8 +18,6 @@ import { SESSION_LIMITS } from '../../../src/services/sessions/limits.js'
 import type { SessionOptions } from '../../../src/services/sessions/options.js'
 import type { SessionPorts } from '../../../src/services/sessions/ports.js'
 import { Sessions } from '../../../src/services/sessions/sessions.js'
-import { createRandom } from '../../../src/base/time/random.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { MemoryStorage } from './world.js'
 
 export const SESSION = '00000000000000aa'

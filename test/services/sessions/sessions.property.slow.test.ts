@@ -1,8 +1,8 @@
 /** What holds of every session, whatever happens to frames and nodes. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
-import type { Session } from '../../../src/services/sessions/session.js'
 import { randomInteger } from '../../../src/base/time/random.js'
+import type { Session } from '../../../src/services/sessions/session.js'
 import { Ledger, MemoryStorage, numbered, type TestNode, upTo, World } from './world.js'
 
 const SEEDS = fc.nat(0x7fffffff)

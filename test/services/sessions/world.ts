@@ -3,13 +3,13 @@
  * its position together with its results, or loses both.
  */
 import { makeUid } from '../../../src/base/address.js'
+import { createRandom, type Random } from '../../../src/base/time/random.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { Handler, MessageContext, Sender } from '../../../src/messaging/messaging.js'
 import type { MembershipListener, SessionPorts, Undelivered } from '../../../src/services/sessions/ports.js'
 import { Sessions } from '../../../src/services/sessions/sessions.js'
 import { STORAGE_LIMITS } from '../../../src/services/storage/limits.js'
 import type { Change, Storage, StoragePart } from '../../../src/services/storage/storage.js'
-import { createRandom, type Random } from '../../../src/base/time/random.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 
 export interface Faults {
   readonly loss: number

@@ -1,8 +1,8 @@
 /** Members with in-memory snapshots, instant messaging and injectable faults. */
 
+import { SkeinError } from '../../../src/base/errors.js'
 import type { Recipient } from '../../../src/cluster/service-runtime.js'
 import type { DowningStrategy } from '../../../src/membership/model/downing-strategy.js'
-import { SkeinError } from '../../../src/base/errors.js'
 import { bytesFor, type Payload, text } from '../../../src/messaging/bytes.js'
 import type {
   ClaimMeta,

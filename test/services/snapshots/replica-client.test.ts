@@ -1,9 +1,9 @@
 /** The requests and replies of the replication protocol. */
 
 import { describe, expect, test, vi } from 'vitest'
+import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
 import type { Member } from '../../../src/membership/model/model.js'
 import { TopicTable } from '../../../src/messaging/dispatch/topics.js'
-import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
 import { snapshotHeader } from '../../../src/services/snapshots/format/snapshot-file.js'
 import { SNAPSHOT_LIMITS } from '../../../src/services/snapshots/limits.js'
 import { ReplicaClient } from '../../../src/services/snapshots/replication/replica-client.js'

@@ -1,5 +1,6 @@
 /** The standby rules B1 to B3, with the real state machines under random elections, losses and delays. */
 import { expect, test, vi } from 'vitest'
+import { createRandom } from '../../../src/base/time/random.js'
 import type { Place } from '../../../src/services/standby/protocol/choice.js'
 import { CopyStore } from '../../../src/services/standby/protocol/copy-store.js'
 import {
@@ -11,7 +12,6 @@ import {
   type StandbyEffect,
 } from '../../../src/services/standby/protocol/messages.js'
 import { Primary } from '../../../src/services/standby/protocol/primary.js'
-import { createRandom } from '../../../src/base/time/random.js'
 
 const PLACES: readonly Place[] = ['a', 'b', 'c', 'd'].map((uid, index) => ({
   uid,

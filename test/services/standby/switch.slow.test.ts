@@ -1,8 +1,8 @@
 /** The switch from the basic rules of a stored record. All times are virtual. */
 import { expect, test, vi } from 'vitest'
 import type { Cluster } from '../../../src/node/index.js'
-import { Acceptor } from '../../../src/services/authority/protocol/acceptor.js'
 import { DiskInMemory } from '../../../src/node/test-cluster/memory-storage.js'
+import { Acceptor } from '../../../src/services/authority/protocol/acceptor.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 /** The file `authority` is read with only the basic layer of its record, like a file of release 0.3.0. */

@@ -2,8 +2,8 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, test } from 'vitest'
 import { joinCluster } from '../../../src/node/join-cluster.js'
-import { silent } from '../../../src/transport/network-options.js'
 import { diskSnapshots } from '../../../src/services/snapshots/disk/disk-snapshots.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { folderForTest } from '../../support/folders.js'
 
 const STATE_BYTES = 8_000_000

@@ -4,9 +4,9 @@ import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { joinCluster } from '../../../src/node/join-cluster.js'
-import { silent } from '../../../src/transport/network-options.js'
 import { diskSnapshots } from '../../../src/services/snapshots/disk/disk-snapshots.js'
 import { lockFolder } from '../../../src/services/storage/folder-lock.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { folderForTest } from '../../support/folders.js'
 
 const BUILT = new URL('../../../dist/services/storage/folder-lock.js', import.meta.url).href

@@ -1,7 +1,7 @@
 /** The routing, delivery and dead letters of publications. */
 import { describe, expect, it, vi } from 'vitest'
-import type { Member } from '../../../src/membership/model/model.js'
 import { SkeinError } from '../../../src/base/errors.js'
+import type { Member } from '../../../src/membership/model/model.js'
 import { PUBLISHED_TOPIC } from '../../../src/messaging/dispatch/topics.js'
 import { type TopicAudience, topicFrame, topicHead } from '../../../src/services/topics/topic-frame.js'
 import { memberOf, throwing } from '../directory/staged-node.js'

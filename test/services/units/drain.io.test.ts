@@ -1,7 +1,7 @@
 /** Tests entities that send requests to each other during a shard handover. */
 import { expect, test } from 'vitest'
-import { type Cluster, manual } from '../../../src/node/index.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
+import { type Cluster, manual } from '../../../src/node/index.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import type { UnitSender } from '../../../src/services/units/sharding/proxy.js'
 import { sharded } from '../../../src/services/units/sharding/sharded.js'

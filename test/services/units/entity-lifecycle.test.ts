@@ -1,7 +1,8 @@
 /** The public API of entities and hosted units, and their building blocks. */
 import { describe, expect, test, vi } from 'vitest'
-import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
+import { withTimeout } from '../../../src/base/time/with-timeout.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
 import {
   fencingToken,
   firstFence,
@@ -22,7 +23,6 @@ import type { ShardedOptions } from '../../../src/services/units/sharding/ports.
 import type { UnitSender } from '../../../src/services/units/sharding/proxy.js'
 import { sharded } from '../../../src/services/units/sharding/sharded.js'
 import { singleton } from '../../../src/services/units/singleton.js'
-import { withTimeout } from '../../../src/base/time/with-timeout.js'
 import { entityHead } from './heads.js'
 import { gate, lower, outcome, ScriptedNode, settled } from './scripted-node.js'
 import { working } from './scripted-service.js'

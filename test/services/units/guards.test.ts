@@ -1,8 +1,8 @@
 /** Each test reaches one narrow window in which a call could show or change state that does not last. */
 import { expect, it, onTestFinished } from 'vitest'
+import { Deferred } from '../../../src/base/time/deferred.js'
 import { dispatch, message, on } from '../../../src/node/index.js'
 import { objectSnapshots } from '../../../src/services/snapshots/index.js'
-import { Deferred } from '../../../src/base/time/deferred.js'
 import { BucketInMemory } from '../../support/bucket.js'
 import { testCluster } from '../../support/test-cluster.js'
 

@@ -1,7 +1,7 @@
 /** Interceptors see a call to a unit, or a publication, under the application's names. */
 import { expect, it, onTestFinished } from 'vitest'
-import { type Call, type Cluster, dispatch, message, on } from '../../../src/node/index.js'
 import { topicLabel } from '../../../src/messaging/dispatch/subject.js'
+import { type Call, type Cluster, dispatch, message, on } from '../../../src/node/index.js'
 import { encodeName, join, UNIT_TOPIC } from '../../../src/services/units/delivery/protocol.js'
 import { testCluster } from '../../support/test-cluster.js'
 

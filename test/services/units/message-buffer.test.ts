@@ -1,6 +1,7 @@
 /** The message buffer in virtual time: boundary cases, then random schedules. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { DELIVERY_LIMITS } from '../../../src/services/units/delivery/limits.js'
 import {
   type BufferInput,
@@ -9,7 +10,6 @@ import {
   type UnitMessage,
 } from '../../../src/services/units/delivery/message-buffer.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 
 const at = (uid: string, mark = 1): UnitLocation => ({ isOpen: true, uid, mark })
 const away = (uid: string, mark = 1): UnitLocation => ({ isOpen: false, obstacle: 'unreachable', uid, mark })

@@ -2,10 +2,10 @@
 
 import { getEventListeners } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import type { Member } from '../../../src/membership/model/model.js'
 import { SkeinError } from '../../../src/base/errors.js'
-import { UnsentError } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
+import type { Member } from '../../../src/membership/model/model.js'
+import { UnsentError } from '../../../src/messaging/failures.js'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { exceededLimit } from '../../../src/services/units/delivery/buffer-limits.js'
 import { DELIVERY_LIMITS } from '../../../src/services/units/delivery/limits.js'

@@ -1,7 +1,7 @@
 /** Calls follow the owner of their unit, and the owner's own failures are delivery failures. */
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { type Cluster, type DeadLetter, dispatch, message, on } from '../../../src/node/index.js'
 import { reportedTopic } from '../../../src/messaging/dispatch/dead-letters.js'
+import { type Cluster, type DeadLetter, dispatch, message, on } from '../../../src/node/index.js'
 import { encodeName, UNIT_TOPIC } from '../../../src/services/units/delivery/protocol.js'
 import { addressOf } from '../../../src/services/units/unit-names.js'
 import { testCluster } from '../../support/test-cluster.js'

@@ -2,6 +2,8 @@
 
 import { EventEmitter } from 'node:events'
 import { onTestFinished, vi } from 'vitest'
+import { SkeinError } from '../../../src/base/errors.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import type { ShellEvent, ShellEventType } from '../../../src/cluster/events/events.js'
 import type { Listener } from '../../../src/cluster/events/hub.js'
 import type {
@@ -12,7 +14,6 @@ import type {
 } from '../../../src/cluster/service-runtime.js'
 import type { FormationFacts } from '../../../src/membership/founding/formation-facts.js'
 import type { ClusterState, Member } from '../../../src/membership/model/model.js'
-import { SkeinError } from '../../../src/base/errors.js'
 import { bytesFor, type Payload } from '../../../src/messaging/bytes.js'
 import { TopicTable } from '../../../src/messaging/dispatch/topics.js'
 import type {
@@ -26,13 +27,12 @@ import type {
 import { DISTANCE } from '../../../src/messaging/peers/local-reachability.js'
 import { type ListenOptions, registered } from '../../../src/messaging/registration.js'
 import { ShutdownSequence } from '../../../src/messaging/shutdown/shutdown-sequence.js'
-import { silent } from '../../../src/transport/network-options.js'
 import type {
   DirectoryRecord,
   JsonValue,
   SyncedDirectory,
 } from '../../../src/services/directory/directory.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
+import { silent } from '../../../src/transport/network-options.js'
 import { aMember } from '../../support/members.js'
 
 /** For `a` to `f`. */

@@ -1,5 +1,6 @@
 /** One shard with a manual clock and a store that accepts every write. */
 
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { atOnce } from '../../../src/services/snapshots/changes/slices.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { shardQuery } from '../../../src/services/units/delivery/protocol.js'
@@ -10,7 +11,6 @@ import { Drain } from '../../../src/services/units/sharding/handoff-drain.js'
 import { Entities } from '../../../src/services/units/sharding/shard.js'
 import { Turn, TurnHost } from '../../../src/services/units/turns/turn.js'
 import type { UnitContext } from '../../../src/services/units/unit.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { entityHead } from './heads.js'
 
 export const INTERVAL_MS = 1000

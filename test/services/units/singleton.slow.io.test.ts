@@ -1,8 +1,8 @@
 /** Singletons that are a loop: as the factory itself, and as `run`. */
 import { once } from 'node:events'
 import { describe, expect, test } from 'vitest'
-import { type Cluster, keepMajority, text } from '../../../src/node/index.js'
 import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
+import { type Cluster, keepMajority, text } from '../../../src/node/index.js'
 import { fenceIn } from '../../../src/services/units/delivery/locate.js'
 import { UnitMessages } from '../../../src/services/units/delivery/unit-proxy.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'

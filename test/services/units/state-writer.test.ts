@@ -1,13 +1,13 @@
 /** Batching of concurrent saves. */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test, vi } from 'vitest'
+import { systemClock } from '../../../src/base/time/clock.js'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { wholeCheckpoint } from '../../../src/services/snapshots/changes/checkpoint.js'
 import type { SnapshotClaim } from '../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../src/services/snapshots/unit-claim.js'
 import { StateWriter } from '../../../src/services/units/lifecycle/state-writer.js'
 import { WriteBatches } from '../../../src/services/units/lifecycle/write-batches.js'
-import { systemClock } from '../../../src/base/time/clock.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { settled } from './scripted-node.js'
 
 /** A store that writes when the test says so. */

@@ -2,6 +2,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { describe, expect, expectTypeOf, test } from 'vitest'
 import { z } from 'zod'
+import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
 import {
   type Cluster,
   InvalidMessageError,
@@ -10,7 +11,6 @@ import {
   text,
   type Unit,
 } from '../../../src/node/index.js'
-import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
 import { dispatch, on } from '../../../src/services/units/dispatch.js'
 import type { UnitAnswer, UnitContext } from '../../../src/services/units/unit.js'
 import { waitFor } from '../../support/wait.js'

@@ -1,6 +1,6 @@
 import { afterEach, describe, expect, it } from 'vitest'
-import type { EventOf } from '../../../src/cluster/events/events.js'
 import { isSkeinError } from '../../../src/base/errors.js'
+import type { EventOf } from '../../../src/cluster/events/events.js'
 import { RequestDeclined } from '../../../src/messaging/failures.js'
 import type { Handler } from '../../../src/messaging/messaging.js'
 import type { Cluster } from '../../../src/node/skein-node.js'

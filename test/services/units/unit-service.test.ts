@@ -1,7 +1,7 @@
 /** The unit service during membership changes, shutdown and rejoin. */
 import { describe, expect, test } from 'vitest'
-import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { InvalidOptionError } from '../../../src/base/options/invalid-option.js'
+import { RequestDeclined } from '../../../src/messaging/failures.js'
 import { fencingToken, termOf } from '../../../src/services/units/allocation/fencing-token.js'
 import type { AllocationMessage } from '../../../src/services/units/allocation/machine-io.js'
 import { host } from '../../../src/services/units/host.js'

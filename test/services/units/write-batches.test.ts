@@ -1,8 +1,8 @@
 /** Which writes of a node begin together. */
 import { expect, test } from 'vitest'
+import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { WriteBatches } from '../../../src/services/units/lifecycle/write-batches.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
-import { VirtualClock } from '../../../src/base/time/virtual-clock.js'
 import { settled } from './scripted-node.js'
 
 function batchesOf() {

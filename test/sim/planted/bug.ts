@@ -1,11 +1,11 @@
 /** Plants bugs at the membership machine's boundary, so that they do not depend on its source text. */
 import { vi } from 'vitest'
+import type { Fault, FaultKind, PlanSettings } from '../../../src/lab/sim/plan/plan.js'
+import { Simulation } from '../../../src/lab/sim/simulation.js'
 import { Machine } from '../../../src/membership/machine.js'
 import type { DowningStrategy } from '../../../src/membership/model/downing-strategy.js'
 import type { Effect, Input } from '../../../src/membership/model/machine-io.js'
 import type { ClusterEvent } from '../../../src/membership/model/model.js'
-import type { Fault, FaultKind, PlanSettings } from '../../../src/lab/sim/plan/plan.js'
-import { Simulation } from '../../../src/lab/sim/simulation.js'
 
 export interface Bug {
   /** The rule that must catch it. */

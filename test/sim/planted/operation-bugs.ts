@@ -1,7 +1,7 @@
 /** One planted bug for each rule about locks, discards, isolation and successive histories. */
 import { vi } from 'vitest'
-import { FormationTracker } from '../../../src/membership/founding/formation-facts.js'
 import { SimulatedFleet } from '../../../src/lab/sim/fleet.js'
+import { FormationTracker } from '../../../src/membership/founding/formation-facts.js'
 import type { Lock } from '../../../src/services/locks/lock.js'
 import { Locks } from '../../../src/services/locks/locks.js'
 import { FencedStore } from '../../../src/services/snapshots/fenced-store.js'

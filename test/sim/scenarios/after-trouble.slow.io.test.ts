@@ -1,9 +1,9 @@
 /** Failure detection after a network fault. */
 import { describe, expect, it } from 'vitest'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { downAll } from '../../../src/membership/downing/strategies/down-all.js'
 import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { ENGINES } from '../engines.js'
 
 describe.each(ENGINES)('half a minute after a switch has flapped, on the %s engine', (engine) => {

@@ -1,8 +1,8 @@
 /** Quorum steps in whole simulated nodes: the situations that they must not make worse, and their start. */
 import { expect, it } from 'vitest'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { SIZE_THRESHOLDS } from '../../../src/membership/model/size-thresholds.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 
 const downing = keepMajority({ stableAfterMs: 20_000 })
 

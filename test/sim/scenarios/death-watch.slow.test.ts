@@ -1,8 +1,8 @@
 /** Death watch reports termination, not unreachability. */
 import { describe, expect, it } from 'vitest'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import type { MachineSettings } from '../../../src/membership/model/settings.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 
 type Three = [SimNode, SimNode, SimNode]
 

@@ -1,5 +1,6 @@
 /** Whole clusters under each strategy. */
 import { describe, expect, it } from 'vitest'
+import { type SimNode, Simulation, type SimulationOptions } from '../../../src/lab/sim/simulation.js'
 import { downAll } from '../../../src/membership/downing/strategies/down-all.js'
 import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { keepOldest } from '../../../src/membership/downing/strategies/keep-oldest.js'
@@ -7,7 +8,6 @@ import { leaseMajorityRule } from '../../../src/membership/downing/strategies/le
 import { staticQuorum } from '../../../src/membership/downing/strategies/static-quorum.js'
 import { unsafeAutoDown } from '../../../src/membership/downing/strategies/unsafe-auto-down.js'
 import type { DowningStrategy } from '../../../src/membership/model/downing-strategy.js'
-import { type SimNode, Simulation, type SimulationOptions } from '../../../src/lab/sim/simulation.js'
 
 const ids = (nodes: readonly SimNode[]): string => nodes.map((n) => n.nodeId).join(' ')
 const seenBy = (node: SimNode): string => node.state.members.map((m) => m.nodeId).join(' ')

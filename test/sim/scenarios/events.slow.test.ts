@@ -1,8 +1,8 @@
 /** A node publishes every change once, in a consistent order. */
 import { describe, expect, it } from 'vitest'
-import type { ClusterEvent, ClusterState, Member } from '../../../src/membership/model/model.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { pick, randomInteger } from '../../../src/base/time/random.js'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import type { ClusterEvent, ClusterState, Member } from '../../../src/membership/model/model.js'
 
 /** The state that a listener reconstructs from events alone. */
 class Reader {

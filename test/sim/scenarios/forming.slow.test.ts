@@ -1,7 +1,7 @@
 /** How the first members come up, and how joiners do during a partition. */
 import { describe, expect, it } from 'vitest'
-import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
 
 const statuses = (node: SimNode): string => node.state.members.map((m) => m.status).join(' ')
 

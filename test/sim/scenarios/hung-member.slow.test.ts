@@ -1,7 +1,7 @@
 /** An operator downs a hung member, and the others survive. */
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 
 describe('a hung member that is downed', () => {
   for (const stableAfterMs of [1000, 5000, 20_000]) {

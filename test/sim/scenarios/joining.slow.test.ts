@@ -1,10 +1,10 @@
 /** Founding, joining and refused joins. */
 import { describe, expect, it } from 'vitest'
-import { Machine } from '../../../src/membership/machine.js'
 import { type Address, makeUid } from '../../../src/base/address.js'
-import type { Input } from '../../../src/membership/model/machine-io.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { randomInteger } from '../../../src/base/time/random.js'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { Machine } from '../../../src/membership/machine.js'
+import type { Input } from '../../../src/membership/model/machine-io.js'
 import { settingsOf } from '../../membership/machines.js'
 
 const at = (port: number): Address => ({ host: '10.0.0.1', port })

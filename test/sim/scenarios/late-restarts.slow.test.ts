@@ -1,7 +1,7 @@
 /** Q9: the lower of two members restarts late. The other has no quorum without it. */
 import { describe, expect, it } from 'vitest'
-import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 
 const isUp = ({ ended, state }: SimNode) => ended === undefined && state.self.status === 'up'
 

@@ -1,9 +1,9 @@
 /** Leaving and downing, and convergence while they are in progress. */
 import { describe, expect, it } from 'vitest'
+import { randomInteger } from '../../../src/base/time/random.js'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import type { ClusterEvent } from '../../../src/membership/model/model.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
-import { randomInteger } from '../../../src/base/time/random.js'
 
 type Three = [SimNode, SimNode, SimNode]
 

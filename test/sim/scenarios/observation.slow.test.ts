@@ -1,7 +1,9 @@
 /** An observer's reachability records, its subjects and its gossip peers. */
 import { describe, expect, it } from 'vitest'
-import { Context } from '../../../src/membership/context/context.js'
 import { makeUid, type UniqueAddress } from '../../../src/base/address.js'
+import { createRandom, pick, randomInteger } from '../../../src/base/time/random.js'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { Context } from '../../../src/membership/context/context.js'
 import type { Row } from '../../../src/membership/model/model.js'
 import { Overlay } from '../../../src/membership/overlay/overlay.js'
 import { computeVerdicts } from '../../../src/membership/reachability/aggregate.js'
@@ -9,8 +11,6 @@ import { LocalSuspicions } from '../../../src/membership/reachability/local-susp
 import { Quarantine } from '../../../src/membership/reachability/quarantine.js'
 import { RollCall } from '../../../src/membership/reachability/roll-call.js'
 import { StaleObservers } from '../../../src/membership/reachability/stale-observers.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
-import { createRandom, pick, randomInteger } from '../../../src/base/time/random.js'
 import { settingsOf } from '../../membership/machines.js'
 import { uidOf } from './one-view.js'
 

@@ -1,9 +1,9 @@
 /** Builds one node's view by hand: members, epoch acks and suspicions. */
 
+import { makeUid, NO_UID, type Uid } from '../../../src/base/address.js'
 import { Context } from '../../../src/membership/context/context.js'
 import { EpochAcks } from '../../../src/membership/convergence/epoch-acks.js'
 import { Epochs } from '../../../src/membership/convergence/epochs.js'
-import { makeUid, NO_UID, type Uid } from '../../../src/base/address.js'
 import type { MemberStatus } from '../../../src/membership/model/model.js'
 import type { AggregationPolicy } from '../../../src/membership/model/settings.js'
 import { computeVerdicts } from '../../../src/membership/reachability/aggregate.js'

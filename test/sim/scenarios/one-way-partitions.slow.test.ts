@@ -1,9 +1,9 @@
 /** One-way partitions: some nodes can send but not receive. One cluster must remain. */
 import { describe, expect, it } from 'vitest'
+import { createRandom, pick, type Random, randomInteger } from '../../../src/base/time/random.js'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { type DowningName, strategyOf } from '../../../src/membership/downing/by-name.js'
 import type { AggregationPolicy } from '../../../src/membership/model/settings.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
-import { createRandom, pick, type Random, randomInteger } from '../../../src/base/time/random.js'
 
 interface Situation {
   readonly seed: number

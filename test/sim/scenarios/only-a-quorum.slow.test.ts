@@ -1,10 +1,10 @@
 /** Only a quorum ends a member: neither a watch with `failAfterMs` nor the down-all deadline does it alone. */
 import { describe, expect, it } from 'vitest'
-import { type DowningName, strategyOf } from '../../../src/membership/downing/by-name.js'
-import type { AggregationPolicy } from '../../../src/membership/model/settings.js'
 import { SCENARIOS } from '../../../src/lab/sim/plan/scenarios.js'
 import { runPlan } from '../../../src/lab/sim/run-plan.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { type DowningName, strategyOf } from '../../../src/membership/downing/by-name.js'
+import type { AggregationPolicy } from '../../../src/membership/model/settings.js'
 
 const STABLE_AFTER_MS = 20_000
 

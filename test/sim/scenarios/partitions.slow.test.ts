@@ -1,7 +1,7 @@
 /** Partitions that heal, with manual downing. */
 import { expect, it } from 'vitest'
-import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
+import { manual } from '../../../src/membership/downing/strategies/manual.js'
 
 type Five = [SimNode, SimNode, SimNode, SimNode, SimNode]
 

@@ -1,10 +1,10 @@
 /** When incarnations are quarantined, and how each side learns of it. */
 import { describe, expect, it } from 'vitest'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { keepMajority } from '../../../src/membership/downing/strategies/keep-majority.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { CORE_LIMITS } from '../../../src/membership/model/limits.js'
 import type { QuarantineCause } from '../../../src/membership/model/model.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 
 type Three = [SimNode, SimNode, SimNode]
 

@@ -1,16 +1,16 @@
 /** Reliable system messages, over a network that loses, duplicates and delays them. */
 import { describe, expect, it } from 'vitest'
+import { makeUid, type Uid, type UniqueAddress } from '../../../src/base/address.js'
+import { createRandom } from '../../../src/base/time/random.js'
+import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
 import { Context } from '../../../src/membership/context/context.js'
 import { SystemMessages } from '../../../src/membership/leave/system-messages.js'
-import { makeUid, type Uid, type UniqueAddress } from '../../../src/base/address.js'
 import { CORE_LIMITS } from '../../../src/membership/model/limits.js'
 import type { Effect } from '../../../src/membership/model/machine-io.js'
 import type { Message } from '../../../src/membership/model/messages.js'
 import type { Notice } from '../../../src/membership/model/model.js'
 import { MACHINE_DEFAULTS } from '../../../src/membership/model/settings.js'
 import { Quarantine } from '../../../src/membership/reachability/quarantine.js'
-import { type SimNode, Simulation } from '../../../src/lab/sim/simulation.js'
-import { createRandom } from '../../../src/base/time/random.js'
 import { settingsOf } from '../../membership/machines.js'
 
 const { systemResendMs } = MACHINE_DEFAULTS

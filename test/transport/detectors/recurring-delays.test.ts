@@ -1,8 +1,8 @@
 /** The detector tolerates repeated delays while they last, and recovers its speed afterwards. */
 import { describe, expect, it } from 'vitest'
+import { HEARTBEAT_DEFAULTS } from '../../../src/transport/defaults.js'
 import { LocalHealth } from '../../../src/transport/detectors/local-health.js'
 import { PhiSentDetector } from '../../../src/transport/detectors/phi-sent.js'
-import { HEARTBEAT_DEFAULTS } from '../../../src/transport/defaults.js'
 
 /** A link with one heartbeat per second and injectable delays. */
 class Link {

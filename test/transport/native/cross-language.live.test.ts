@@ -1,8 +1,8 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { isUid } from '../../../src/base/address.js'
-import { PhiSentDetector } from '../../../src/transport/detectors/phi-sent.js'
 import { createRandom } from '../../../src/base/time/random.js'
+import { PhiSentDetector } from '../../../src/transport/detectors/phi-sent.js'
 import {
   CONTROL_LINK_LIMITS,
   NATIVE_LIMITS,

@@ -4,8 +4,8 @@
  */
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { createTransport } from '../../../src/node/create-transport.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../src/base/time/random.js'
+import { createTransport } from '../../../src/node/create-transport.js'
 import { Lane } from '../../../src/transport/data/lane.js'
 import { NATIVE_MISSING } from '../../cluster/support.js'
 import { summary, withStraightPath } from '../../messaging/straight/straight-support.js'

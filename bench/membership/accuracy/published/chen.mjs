@@ -1,11 +1,12 @@
 // Compares the replay engine with the exact quality of service of NFD-S (Chen, Toueg, Aguilera 2002, theorem
 // 5). Uses the paper's setting: one heartbeat per second, 1% loss, exponential delays of 20 ms.
+
+import { createRandom } from '../../../../dist/base/time/random.js'
 import { prepareTrace } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { exponential } from '../../../../dist/lab/accuracy/trace/distributions.js'
 import { independentLoss } from '../../../../dist/lab/accuracy/trace/loss.js'
 import { synthesise } from '../../../../dist/lab/accuracy/trace/synthesise.js'
-import { createRandom } from '../../../../dist/base/time/random.js'
 
 const [INTERVAL_MS, LOSS, DELAY_MS, BEATS] = [1000, 0.01, 20, 5_000_000]
 const STEP_MS = 0.05

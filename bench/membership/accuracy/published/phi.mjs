@@ -1,12 +1,13 @@
 // Repeats the experiments on the phi detector (Hayashibara et al. 2004): false positives and detection time
 // by threshold and window size, compared with Chen's and Bertier's detectors. Runs on a model of the paper's
 // link, or on the trace files given as arguments.
-import { detectorNamed } from '../../../../dist/lab/detectors/catalogue.js'
+
+import { createRandom } from '../../../../dist/base/time/random.js'
 import { prepareTrace } from '../../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { qualityOf } from '../../../../dist/lab/accuracy/replay/sweep.js'
 import { synthesise } from '../../../../dist/lab/accuracy/trace/synthesise.js'
 import { readTraceFile } from '../../../../dist/lab/accuracy/trace/trace-file.js'
-import { createRandom } from '../../../../dist/base/time/random.js'
+import { detectorNamed } from '../../../../dist/lab/detectors/catalogue.js'
 import { qualityAt, REFERENCE_CURVES } from '../reference-points.mjs'
 
 const HOUR_MS = 3_600_000

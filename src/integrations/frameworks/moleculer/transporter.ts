@@ -4,14 +4,14 @@
  * members, in order.
  */
 
-import { describeOptions } from '../../../cluster/options/describe.js'
 import type { Uid } from '../../../base/address.js'
 import { SkeinError } from '../../../base/errors.js'
-import { type JoinOptions, joinCluster } from '../../../node/join-cluster.js'
-import type { Cluster } from '../../../node/skein-node.js'
 import { text } from '../../../base/options/checks.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { processWide } from '../../../base/platform/process-wide.js'
+import { describeOptions } from '../../../cluster/options/describe.js'
+import { type JoinOptions, joinCluster } from '../../../node/join-cluster.js'
+import type { Cluster } from '../../../node/skein-node.js'
 import { type ClusterSource, isClusterSource } from '../cluster-option.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { receivePackets, sendPacket } from '../packets.js'

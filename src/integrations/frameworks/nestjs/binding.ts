@@ -2,11 +2,12 @@
  * Manages the handlers and listeners that a NestJS server or client has on its node. It can reopen after
  * closing.
  */
-import type { EventOf, ShellEventType } from '../../../cluster/events/events.js'
+
 import { SkeinError } from '../../../base/errors.js'
-import type { Cluster } from '../../../node/skein-node.js'
 import { systemClock } from '../../../base/time/clock.js'
 import { waitAtMost } from '../../../base/time/delays.js'
+import type { EventOf, ShellEventType } from '../../../cluster/events/events.js'
+import type { Cluster } from '../../../node/skein-node.js'
 import type { ClusterSource } from '../cluster-option.js'
 
 /** The status is `reconnecting` while a downed node rejoins. */

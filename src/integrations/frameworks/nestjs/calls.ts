@@ -6,10 +6,10 @@
  * The end can overtake values, so it says how many there were.
  */
 import { SkeinError } from '../../../base/errors.js'
-import type { Cluster } from '../../../node/skein-node.js'
 import { Cancellation } from '../../../base/options/signals.js'
 import { processWide } from '../../../base/platform/process-wide.js'
 import { ShortLivedMap } from '../../../base/platform/short-lived-map.js'
+import type { Cluster } from '../../../node/skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { receivePackets } from '../packets.js'
 import { decodeFrame, type EndFrame, VALUES_TOPIC, type ValueFrame } from './protocol.js'

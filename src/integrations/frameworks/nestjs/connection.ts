@@ -6,9 +6,9 @@
 
 import type { Uid } from '../../../base/address.js'
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
+import { inCleanContext } from '../../../base/platform/async-context.js'
 import { type Router, requestForFramework } from '../../../messaging/routing/router.js'
 import type { Cluster } from '../../../node/skein-node.js'
-import { inCleanContext } from '../../../base/platform/async-context.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { drained, isCongested, isOutboxFull } from '../paced-send.js'
 import { canAnswer } from '../presence.js'

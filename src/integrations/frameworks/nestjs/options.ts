@@ -1,10 +1,10 @@
 /** The options of the NestJS server and client, and their validation. */
 
 import type { Deserializer, Serializer } from '@nestjs/microservices'
-import { concurrencyCheck } from '../../../messaging/flow/handle-options.js'
 import { type Check, integer, oneOf, text } from '../../../base/options/checks.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../../base/options/reader.js'
+import { concurrencyCheck } from '../../../messaging/flow/handle-options.js'
 import { type ClusterSource, clusterSource } from '../cluster-option.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { WILDCARD_SYNTAXES } from './wildcards.js'

@@ -5,8 +5,9 @@
  * node waits for it, and each end notices if the other is gone. The last packet is the response; earlier
  * packets are one-way messages. An event is a request that is answered on arrival.
  */
-import { EVENT_TOPICS } from '../../../messaging/dispatch/topic-names.js'
+
 import { readUtf8 } from '../../../base/platform/utf8.js'
+import { EVENT_TOPICS } from '../../../messaging/dispatch/topic-names.js'
 
 /** A call: its number, unique in the client's process, and the NestJS packet. */
 export type CallFrame = readonly [call: number, packet: unknown]

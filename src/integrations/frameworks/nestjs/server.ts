@@ -6,13 +6,13 @@ import {
   type ReadPacket,
   Server,
 } from '@nestjs/microservices'
-import type { EventOf, ShellEventType } from '../../../cluster/events/events.js'
 import type { Uid } from '../../../base/address.js'
 import { SkeinError } from '../../../base/errors.js'
-import type { DeadLetter, MessageContext } from '../../../messaging/messaging.js'
-import type { Cluster } from '../../../node/skein-node.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { LinkedList } from '../../../base/platform/linked-list.js'
+import type { EventOf, ShellEventType } from '../../../cluster/events/events.js'
+import type { DeadLetter, MessageContext } from '../../../messaging/messaging.js'
+import type { Cluster } from '../../../node/skein-node.js'
 import { checkFramework } from '../versions.js'
 import { type ClusterEvents, NodeBinding, type TransportStatus, withinGrace } from './binding.js'
 import { SkeinContext } from './context.js'

@@ -1,9 +1,9 @@
 /** The public factory of the Socket.IO adapter, and its options. */
 import type { Adapter } from 'socket.io-adapter'
-import type { Cluster } from '../../../node/skein-node.js'
 import { integer, text } from '../../../base/options/checks.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../../base/options/reader.js'
+import type { Cluster } from '../../../node/skein-node.js'
 import { isCluster } from '../cluster-option.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { SkeinAdapter } from './adapter.js'

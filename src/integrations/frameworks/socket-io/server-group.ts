@@ -5,10 +5,10 @@
 
 import type { Uid } from '../../../base/address.js'
 import { isSkeinError } from '../../../base/errors.js'
-import { textOf } from '../../../messaging/failures.js'
-import type { Cluster } from '../../../node/skein-node.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { warnProcess } from '../../../base/options/log-boundary.js'
+import { textOf } from '../../../messaging/failures.js'
+import type { Cluster } from '../../../node/skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { receivePackets, sendPacket } from '../packets.js'
 import { decodePacket, encodePacket } from './packet-codec.js'

@@ -3,9 +3,10 @@
  * so each protocol runs at its published interval and at a common message budget. At the budget it also runs
  * with the tunings that its authors suggest.
  */
-import { readHeartbeat } from '../../../transport/network-options.js'
+
 import { Reader } from '../../../base/options/reader.js'
 import { ACCEPTABLE_PAUSE_MIN_MS } from '../../../transport/defaults.js'
+import { readHeartbeat } from '../../../transport/network-options.js'
 import type { DetectionPart, HeartbeatOptions } from '../../../transport/transport.js'
 import { type AkkaMessage, AkkaNode } from './akka/akka-node.js'
 import { DatagramWorld } from './datagram-world.js'

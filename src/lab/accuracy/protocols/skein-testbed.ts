@@ -3,14 +3,14 @@
  * interface. Freezing a node also freezes its native thread.
  */
 
+import type { Uid } from '../../../base/address.js'
+import type { VirtualClock } from '../../../base/time/virtual-clock.js'
 import { uidIndexOf } from '../../../membership/collections/uid-index.js'
 import { keepMajority } from '../../../membership/downing/strategies/keep-majority.js'
 import { manual } from '../../../membership/downing/strategies/manual.js'
-import type { Uid } from '../../../base/address.js'
 import type { ClusterEvent } from '../../../membership/model/model.js'
 import { MACHINE_DEFAULTS } from '../../../membership/model/settings.js'
 import { RingTopology } from '../../../membership/overlay/rings.js'
-import type { VirtualClock } from '../../../base/time/virtual-clock.js'
 import type { LatencyRange } from '../../../transport/memory/link-faults.js'
 import type { Fabric, MemoryStream, Retransmitter } from '../../../transport/memory/memory-stream.js'
 import type { HeartbeatOptions } from '../../../transport/transport.js'

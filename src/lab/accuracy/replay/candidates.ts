@@ -1,16 +1,11 @@
 /** Selects the detectors to replay from the catalogue, and loads and validates custom modules. */
 import { pathToFileURL } from 'node:url'
-import { DETECTORS } from '../../detectors/catalogue.js'
-import type {
-  Detector,
-  DetectorDefinition,
-  OwnSettings,
-  SweptSettings,
-} from '../../detectors/definition.js'
 import { SkeinError } from '../../../base/errors.js'
 import { type Check, callable, listOf, real } from '../../../base/options/checks.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../../base/options/reader.js'
+import { DETECTORS } from '../../detectors/catalogue.js'
+import type { Detector, DetectorDefinition, OwnSettings, SweptSettings } from '../../detectors/definition.js'
 import { ACCURACY_LIMITS } from '../limits.js'
 
 export interface Candidate {

@@ -1,9 +1,9 @@
 /** Engine A: replays synthetic or recorded traces through detectors. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { mix } from '../../../base/hash.js'
-import { DETECTORS, detectorNamed } from '../../detectors/catalogue.js'
 import { SkeinError } from '../../../base/errors.js'
+import { mix } from '../../../base/hash.js'
 import { createRandom, forkRandom } from '../../../base/time/random.js'
+import { DETECTORS, detectorNamed } from '../../detectors/catalogue.js'
 import { customLinks } from '../custom/links.js'
 import type { Engine, EngineOptions, Reporter } from '../result.js'
 import { groupBy } from '../summary/group.js'

@@ -1,8 +1,9 @@
 /** Gives the replay engine access to skein's C++ detector. */
-import type { DetectorSettings } from '../../detectors/catalogue.js'
+
 import { DEVIATION_MIN_MS, HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
 import type { NativePhi } from '../../../transport/native/addon.js'
 import { loadAddon, nativeAvailable } from '../../../transport/native/load.js'
+import type { DetectorSettings } from '../../detectors/catalogue.js'
 
 /**
  * Returns the detector that live nodes run, or undefined without the addon. The TypeScript version computes

@@ -1,6 +1,7 @@
 /** Chooses `heartbeat.acceptablePauseMs` for a recorded trace by replaying skein's detector on it. */
-import { detectorNamed } from '../../detectors/catalogue.js'
+
 import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
+import { detectorNamed } from '../../detectors/catalogue.js'
 import type { AccuracyResult, Recommendation } from '../result.js'
 import type { LinkTrace } from '../trace/trace.js'
 import type { PreparedTrace } from './prepared-trace.js'

@@ -1,6 +1,7 @@
 /** Evaluates one detector on prepared links at each of its thresholds and settings. */
-import type { OwnSettings } from '../../detectors/definition.js'
+
 import { encodeHeartbeat } from '../../../wire/frame.js'
+import type { OwnSettings } from '../../detectors/definition.js'
 import { falsePositiveFigures } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
 import { type Candidate, combinationsOf, moduleError } from './candidates.js'

@@ -1,12 +1,12 @@
 /** Defines `skein accuracy`, which compares failure detectors. */
 import { Command } from 'commander'
-import type { CustomScenario } from '../../accuracy/custom/scenario.js'
-import type { EngineName } from '../../accuracy/result.js'
-import { SCENARIOS, type ScenarioId, SHIPPED } from '../../accuracy/scenarios.js'
 import { exitHelp } from '../../../cli/exit.js'
 import { linePrinter } from '../../../cli/line-printer.js'
 import { tableLines } from '../../../cli/table.js'
 import { whole } from '../../../cli/whole.js'
+import type { CustomScenario } from '../../accuracy/custom/scenario.js'
+import type { EngineName } from '../../accuracy/result.js'
+import { SCENARIOS, type ScenarioId, SHIPPED } from '../../accuracy/scenarios.js'
 import { accuracy } from './accuracy.js'
 import { exportCommand } from './export-command.js'
 import {

@@ -1,8 +1,9 @@
 /** Formats the conclusion of `skein accuracy` for the terminal. */
-import type { Answer, Conclusion, Table } from '../../accuracy/conclusion/answer.js'
+
 import type { Paint } from '../../../cli/style.js'
 import { tableLines } from '../../../cli/table.js'
 import { wrapText } from '../../../cli/wrap-text.js'
+import type { Answer, Conclusion, Table } from '../../accuracy/conclusion/answer.js'
 
 /** Without `details`, a further answer has only its sentences. */
 export function conclusionLines(conclusion: Conclusion, paint: Paint, details: boolean): string[] {

@@ -2,9 +2,9 @@
 
 import { availableParallelism } from 'node:os'
 import type { SkeinError } from '../../../base/errors.js'
-import type { AccuracyResult, Recommendation } from '../../accuracy/result.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
 import { type Failure, printFailure } from '../../../cli/failure.js'
+import type { AccuracyResult, Recommendation } from '../../accuracy/result.js'
 import { InOrder } from './in-order.js'
 import type { Job } from './jobs.js'
 import { AccuracyProgress } from './progress.js'

@@ -1,10 +1,10 @@
 /** Formats detection times at an equal false-positive rate: one row per case, one column per detector. */
 
+import type { Paint } from '../../../cli/style.js'
+import { columnWidths, tableLines } from '../../../cli/table.js'
 import { atRateText, countText } from '../../accuracy/summary/format.js'
 import type { Panel } from '../../accuracy/summary/panel.js'
 import { rateOf, standingsOf } from '../../accuracy/summary/standing.js'
-import type { Paint } from '../../../cli/style.js'
-import { columnWidths, tableLines } from '../../../cli/table.js'
 
 /** `columns` is the terminal width, or Infinity without a terminal. */
 export function overviewLines(panels: readonly Panel[], paint: Paint, columns: number): string[] {

@@ -1,16 +1,16 @@
 /** Defines `skein accuracy record`, which saves the heartbeats that a running node receives as a trace. */
 
 import type { Command } from 'commander'
-import { TraceWriter } from '../../accuracy/trace/trace-file.js'
-import { TraceRecorder } from '../../accuracy/trace/trace-recorder.js'
-import { record } from '../../../operate/control-socket/client.js'
-import type { RecordedBeats } from '../../../operate/control-socket/protocol.js'
 import { TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
 import { findAgent } from '../../../cli/operate/find-agent.js'
 import { localCommand, type OperatorFlags } from '../../../cli/operate/operator-command.js'
 import { OperatorError, wrongUsage } from '../../../cli/operate/operator-error.js'
 import { operatorError } from '../../../cli/operate/socket-agent.js'
 import { whole } from '../../../cli/whole.js'
+import { record } from '../../../operate/control-socket/client.js'
+import type { RecordedBeats } from '../../../operate/control-socket/protocol.js'
+import { TraceWriter } from '../../accuracy/trace/trace-file.js'
+import { TraceRecorder } from '../../accuracy/trace/trace-recorder.js'
 
 interface RecordFlags extends OperatorFlags {
   readonly seconds: number

@@ -1,4 +1,8 @@
 /** Formats the detailed result tables. A star marks a detector that is significantly the best. */
+
+import type { Paint } from '../../../cli/style.js'
+import { tableLines } from '../../../cli/table.js'
+import { wrapText } from '../../../cli/wrap-text.js'
 import type { AccuracyResult } from '../../accuracy/result.js'
 import {
   atRateText,
@@ -20,9 +24,6 @@ import {
 } from '../../accuracy/summary/panel.js'
 import { rateOf, standingsOf, winnerOf } from '../../accuracy/summary/standing.js'
 import { thresholdText } from '../../accuracy/summary/threshold.js'
-import type { Paint } from '../../../cli/style.js'
-import { tableLines } from '../../../cli/table.js'
-import { wrapText } from '../../../cli/wrap-text.js'
 import { overviewLines } from './overview-table.js'
 
 /** With more cases, the results of engine A (heartbeat replay) are condensed into an overview. */

@@ -3,12 +3,12 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import type { BlockCommand } from '../../../cli/agent-control.js'
+import type { Line } from '../../../cli/agent-lines.js'
 import type { ShellEvent } from '../../../cluster/events/events.js'
 import type { ClusterState } from '../../../membership/model/model.js'
 import { TLS_VARIABLES } from '../../../node/settings/tls.js'
 import type { ControlCommand, ControlReply } from '../../../operate/control-socket/protocol.js'
-import type { BlockCommand } from '../../../cli/agent-control.js'
-import type { Line } from '../../../cli/agent-lines.js'
 
 /** A line as the agent printed it; `at` is its own wall clock in milliseconds. */
 export type Stamped<T> = T & { readonly at: number }

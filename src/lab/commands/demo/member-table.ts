@@ -3,8 +3,8 @@
  * responsive agents; membership is the first agent's view.
  */
 import { formatAddress } from '../../../base/address.js'
-import type { ClusterState, Member, MemberStatus, RemovalCause } from '../../../membership/model/model.js'
 import { tableLines } from '../../../cli/table.js'
+import type { ClusterState, Member, MemberStatus, RemovalCause } from '../../../membership/model/model.js'
 
 export interface MemberRow {
   readonly nodeId: string

@@ -1,6 +1,7 @@
 /** Queries and assertions on the events that the demo's agents have emitted. */
-import type { Member } from '../../../membership/model/model.js'
+
 import type { Line } from '../../../cli/agent-lines.js'
+import type { Member } from '../../../membership/model/model.js'
 import type { DemoAgent, Stamped } from './demo-agent.js'
 import { type DemoFleet, StepFailure } from './fleet.js'
 

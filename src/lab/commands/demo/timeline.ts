@@ -3,9 +3,9 @@
  * Otherwise it prints the table after each change, without ANSI sequences.
  */
 
-import { eventText } from '../../../cluster/text/events.js'
 import type { Line } from '../../../cli/agent-lines.js'
 import { type Paint as PaintText, painter, visibleLength } from '../../../cli/style.js'
+import { eventText } from '../../../cluster/text/events.js'
 import type { DemoAgent, Stamped } from './demo-agent.js'
 import { type MemberRow, memberLines, type Paint } from './member-table.js'
 import { type Reporter, STEP_NAMES, type StepName, type Summary } from './report.js'

@@ -1,8 +1,8 @@
 /** Maps the completion, failure or interruption of `skein load` to an exit code. */
 import { isSkeinError } from '../../../base/errors.js'
-import { type FailureKind, LiveFailure } from '../../live/live-failure.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
 import type { Failure } from '../../../cli/failure.js'
+import { type FailureKind, LiveFailure } from '../../live/live-failure.js'
 
 export interface Ending {
   readonly exit: number

@@ -1,6 +1,7 @@
 /** Implements `skein load --host`: runs nodes for a coordinator until its test ends. */
-import { type HostConfig, serveAsHost } from '../../load/machines/host-agent.js'
+
 import { printCodedFailure } from '../../../cli/failure.js'
+import { type HostConfig, serveAsHost } from '../../load/machines/host-agent.js'
 import { endingOf } from './ending.js'
 
 /** Resolves with the exit code. Only the coordinator reports test results. */

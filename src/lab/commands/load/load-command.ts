@@ -1,17 +1,17 @@
 /** Defines `skein load`, which runs many real nodes on one or more machines and injects faults. */
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { type NamedScenario, readScenarios, SCENARIO_USAGES } from '../../load/scenarios.js'
-import { PROFILES } from '../../load/setup/node-setup.js'
-import { LIMIT_USAGE } from '../../load/verdicts/limits.js'
-import { FLOW_USAGE, LATE_DEFAULT_MS, readFlow } from '../../load/work/flows.js'
-import { DOWNING_SETTINGS } from '../../../node/settings/table.js'
 import { parseJson } from '../../../base/options/text-file.js'
 import { exitHelp } from '../../../cli/exit.js'
-import { expectFolder } from '../expect-folder.js'
 import { clusterSecretsIn } from '../../../cli/secret-file.js'
 import { addSettingFlags } from '../../../cli/setting-flags.js'
 import { whole } from '../../../cli/whole.js'
 import { wrapText } from '../../../cli/wrap-text.js'
+import { DOWNING_SETTINGS } from '../../../node/settings/table.js'
+import { type NamedScenario, readScenarios, SCENARIO_USAGES } from '../../load/scenarios.js'
+import { PROFILES } from '../../load/setup/node-setup.js'
+import { LIMIT_USAGE } from '../../load/verdicts/limits.js'
+import { FLOW_USAGE, LATE_DEFAULT_MS, readFlow } from '../../load/work/flows.js'
+import { expectFolder } from '../expect-folder.js'
 import {
   address,
   configOf,

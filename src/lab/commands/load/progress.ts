@@ -1,8 +1,9 @@
 /** Shows the status of a load test: in place on a terminal, and otherwise as an occasional line. */
+
+import { isLive } from '../../../cli/style.js'
 import { durationText } from '../../../cluster/text/duration.js'
 import type { Pulse } from '../../load/host-protocol.js'
 import { StatusLine } from '../status-line.js'
-import { isLive } from '../../../cli/style.js'
 
 const LOG_EVERY_MS = 30_000
 

@@ -1,5 +1,10 @@
 /** Formats the setup, scenario results and verdict of `skein load` for the terminal. */
+
+import type { Paint } from '../../../cli/style.js'
+import { tableLines } from '../../../cli/table.js'
+import { wrapText } from '../../../cli/wrap-text.js'
 import { durationText } from '../../../cluster/text/duration.js'
+import { timeText } from '../../../operate/page/format.js'
 import type { Growth } from '../../load/growth.js'
 import type { Summary } from '../../load/report/report-data.js'
 import type { CallFigures, HostFacts, LoadResult, UserFigures, Verdict } from '../../load/result.js'
@@ -21,11 +26,7 @@ import {
 import { faultOf, happeningsOf } from '../../load/verdicts/story.js'
 import { timeCards } from '../../load/verdicts/time-cards.js'
 import { flowText } from '../../load/work/flows.js'
-import { timeText } from '../../../operate/page/format.js'
-import type { Paint } from '../../../cli/style.js'
-import { tableLines } from '../../../cli/table.js'
 import { workLines } from '../work-lines.js'
-import { wrapText } from '../../../cli/wrap-text.js'
 
 export function setupLines({ settings, flows, replaced }: SetupFacts): string[] {
   return [

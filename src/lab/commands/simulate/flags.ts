@@ -1,7 +1,7 @@
 /** Parsers for the flags of `skein simulate`. */
 import { InvalidArgumentError } from 'commander'
-import { PLAN_LIMITS } from '../../sim/plan/plan.js'
 import { whole } from '../../../cli/whole.js'
+import { PLAN_LIMITS } from '../../sim/plan/plan.js'
 
 export interface NodeRange {
   readonly min: number

@@ -1,9 +1,10 @@
 /** Formats the output of `skein simulate`, as text or as JSON lines. */
+
+import type { Paint } from '../../../cli/style.js'
 import { durationText } from '../../../cluster/text/duration.js'
 import { workPerNode } from '../../report/work-per-node.js'
 import type { Plan } from '../../sim/plan/plan.js'
 import { ownSettings, planLines } from '../../sim/plan/plan-lines.js'
-import type { Paint } from '../../../cli/style.js'
 import type { Summary } from './totals.js'
 import type { Answer, Finding, Smaller } from './worker.js'
 

@@ -5,10 +5,10 @@
  */
 
 import { writeFileSync } from 'node:fs'
-import type { Plan } from '../../sim/plan/plan.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
 import { linePrinter } from '../../../cli/line-printer.js'
 import { painter, wantsColours } from '../../../cli/style.js'
+import type { Plan } from '../../sim/plan/plan.js'
 import { workLines } from '../work-lines.js'
 import { SimulationProgress } from './progress.js'
 import { counted, type SeedReport, seedJson, seedLines, summaryLine } from './report.js'

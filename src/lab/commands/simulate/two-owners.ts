@@ -1,7 +1,8 @@
 /** Explains the time for which a unit or lock had two owners without breaking a rule. */
+
+import type { Paint } from '../../../cli/style.js'
 import { durationText } from '../../../cluster/text/duration.js'
 import type { OwnerExemption } from '../../sim/rules/owner-exemptions.js'
-import type { Paint } from '../../../cli/style.js'
 import { counted } from './report.js'
 import type { TwoOwnersTotal } from './totals.js'
 

@@ -1,9 +1,9 @@
 /** The coordinator's handle to a host. A clock comparison every second doubles as a heartbeat. */
 
+import { Deferred } from '../../../base/time/deferred.js'
 import { json } from '../../../messaging/bytes.js'
 import type { MessageTransport } from '../../../messaging/message-transport.js'
 import type { Sender } from '../../../messaging/messaging.js'
-import { Deferred } from '../../../base/time/deferred.js'
 import { LiveFailure } from '../../live/live-failure.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import type { ClockRate } from '../dilation/cluster-time.js'

@@ -3,8 +3,9 @@
  * episodes have one failing host, so that G4 (docs/guarantees.md) applies: the failure of one member delays
  * only that member's units and locks.
  */
-import { STABLE_AFTER_MS } from '../../../membership/downing/timing.js'
+
 import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
+import { STABLE_AFTER_MS } from '../../../membership/downing/timing.js'
 import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
 import type { PlanOptions } from './swarm.js'
 import { variationsOf } from './variations.js'

@@ -1,7 +1,7 @@
 /** The named scenarios, each of which generates a plan from a seed. */
 
-import { SIZE_THRESHOLDS } from '../../../membership/model/size-thresholds.js'
 import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
+import { SIZE_THRESHOLDS } from '../../../membership/model/size-thresholds.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'

@@ -1,7 +1,8 @@
 /** The scenario `swarm`: random faults and a random configuration, both determined by the seed. */
+
+import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
 import { DOWNING_NAMES } from '../../../membership/downing/by-name.js'
 import { SIZE_THRESHOLDS } from '../../../membership/model/size-thresholds.js'
-import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
 import { drawIncidents } from './incidents.js'
 import {
   type Fault,

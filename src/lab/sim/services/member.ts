@@ -1,11 +1,13 @@
 /** The cluster API that services see in a simulated process: state, events, a clock and messaging. */
 import { EventEmitter } from 'node:events'
+import type { Uid } from '../../../base/address.js'
+import { SkeinError, type SkeinErrorCode } from '../../../base/errors.js'
+import { forgetAbort, whenAborted } from '../../../base/options/signals.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import type { Closed, ShellEvent, ShellEventType } from '../../../cluster/events/events.js'
 import type { Listener } from '../../../cluster/events/hub.js'
 import type { Recipient, ServiceCluster } from '../../../cluster/service-runtime.js'
-import type { Uid } from '../../../base/address.js'
 import type { ClusterEvent, ClusterState, Member } from '../../../membership/model/model.js'
-import { SkeinError, type SkeinErrorCode } from '../../../base/errors.js'
 import { bytesFor, type Payload } from '../../../messaging/bytes.js'
 import { TopicTable } from '../../../messaging/dispatch/topics.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
@@ -18,8 +20,6 @@ import type {
   StreamOptions,
 } from '../../../messaging/messaging.js'
 import { type ListenOptions, registered } from '../../../messaging/registration.js'
-import { forgetAbort, whenAborted } from '../../../base/options/signals.js'
-import type { ShellClock } from '../../../base/time/clock.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import type { ServiceNetwork } from './network.js'
 

@@ -4,10 +4,10 @@
  * are in the `ServiceRule`s, whose hooks it calls.
  */
 import type { Uid } from '../../../base/address.js'
+import { createRandom, type Random } from '../../../base/time/random.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
 import type { StoredObject } from '../../../services/snapshots/object/object-store.js'
 import { type Offer, unitsOf } from '../../../services/units/allocation/offer.js'
-import { createRandom, type Random } from '../../../base/time/random.js'
 import type { SimulatedFleet } from '../fleet.js'
 import type { DiskFault } from '../injector.js'
 import { type FaultKind, hasDisk, type Plan } from '../plan/plan.js'

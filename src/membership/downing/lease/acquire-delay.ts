@@ -7,9 +7,9 @@
  * before it requests the lease.
  */
 
+import { type Address, sameAddress, type Uid } from '../../../base/address.js'
 import type { ReadonlyContext } from '../../context/context.js'
 import type { Epochs } from '../../convergence/epochs.js'
-import { type Address, sameAddress, type Uid } from '../../../base/address.js'
 import type { LeaseTerms, Observation } from '../../model/downing-strategy.js'
 import type { MemberEntry } from '../../model/model.js'
 import { SuspicionsBySubject } from '../../reachability/suspicions-by-subject.js'

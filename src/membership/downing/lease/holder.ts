@@ -8,8 +8,8 @@
  * node that finds itself in it terminates. `noteless-lease.ts` covers leases that cannot store one.
  */
 
-import type { EffectContext } from '../../context/context.js'
 import type { Uid } from '../../../base/address.js'
+import type { EffectContext } from '../../context/context.js'
 import type { LeaseTerms } from '../../model/downing-strategy.js'
 import type { LeaseAnswer } from '../../model/machine-io.js'
 

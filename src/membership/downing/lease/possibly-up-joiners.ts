@@ -4,8 +4,8 @@
  * others. For safety, its removal is recorded in the lease like that of a voter.
  */
 
-import type { ReadonlyContext } from '../../context/context.js'
 import type { Uid } from '../../../base/address.js'
+import type { ReadonlyContext } from '../../context/context.js'
 import type { LeaseTerms } from '../../model/downing-strategy.js'
 import type { MemberEntry } from '../../model/model.js'
 import type { Decided } from '../decide.js'

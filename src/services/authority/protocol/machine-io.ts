@@ -2,8 +2,9 @@
  * The settings, inputs and effects of the authority machine.
  * Rule numbers refer to docs/internals/rules.md.
  */
-import type { FormationFacts } from '../../../membership/founding/formation-facts.js'
+
 import type { Uid } from '../../../base/address.js'
+import type { FormationFacts } from '../../../membership/founding/formation-facts.js'
 import type { ClusterState } from '../../../membership/model/model.js'
 import type { Message, Status } from './messages.js'
 import type { QuorumRule } from './quorum.js'

@@ -2,8 +2,9 @@
  * Decides whether some voters are a quorum. Safety: the strategy's rule must make any two quorums of one set
  * of voters intersect. This file does not check that. Rule numbers refer to docs/internals/rules.md.
  */
-import { keepMajority } from '../../../membership/downing/strategies/keep-majority.js'
+
 import { isStrayPromise } from '../../../base/boolean-result.js'
+import { keepMajority } from '../../../membership/downing/strategies/keep-majority.js'
 import type { DowningStrategy, ObservedMember } from '../../../membership/model/downing-strategy.js'
 import type { AuthorityRecord, Voter } from './record.js'
 

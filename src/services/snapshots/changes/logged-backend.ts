@@ -5,8 +5,8 @@
  * numbers refer to docs/internals/rules.md.
  */
 import { SkeinError } from '../../../base/errors.js'
-import { hashText } from '../../../messaging/routing/hash.js'
 import type { ShellClock } from '../../../base/time/clock.js'
+import { hashText } from '../../../messaging/routing/hash.js'
 import type { OnFault } from '../../storage/faults.js'
 import type { Storage } from '../../storage/storage.js'
 import { applyChanges, isReplacement } from '../format/change.js'

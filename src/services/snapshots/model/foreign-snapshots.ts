@@ -4,8 +4,9 @@
  * it. A snapshot's `origins` show its descent. An owner is a `stranger` if it was never in this cluster, and
  * `forgotten` if it is too old to tell.
  */
-import type { Affiliation } from '../../../cluster/service-runtime.js'
+
 import type { Uid } from '../../../base/address.js'
+import type { Affiliation } from '../../../cluster/service-runtime.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { Origin, SnapshotMeta, SnapshotPosition, UnitRecord } from './backend.js'
 import { newestFirst } from './order.js'

@@ -7,11 +7,11 @@
  * answers in time, but much later than its peers. `DiskSpeeds` decides when that begins and ends.
  */
 
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../base/address.js'
+import { backoffMs } from '../../../base/time/delays.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { Member } from '../../../membership/model/model.js'
-import { backoffMs } from '../../../base/time/delays.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import { DiskSpeeds, type WriteTimes } from '../model/disk-speeds.js'
 

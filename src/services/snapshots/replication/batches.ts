@@ -3,8 +3,8 @@
  * index requests of many units with one quorum round.
  */
 
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { sleep } from '../../../base/time/delays.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 interface Round<Item, Result> {

@@ -7,8 +7,8 @@
  * numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../base/address.js'
-import type { Member } from '../../../membership/model/model.js'
 import type { ShellClock } from '../../../base/time/clock.js'
+import type { Member } from '../../../membership/model/model.js'
 import { isStorageError } from '../../storage/faults.js'
 import { RecordGroups } from '../changes/record-groups.js'
 import { encodeRecord } from '../format/change-record.js'

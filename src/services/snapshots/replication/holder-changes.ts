@@ -3,8 +3,9 @@
  * those miss later saves. So the writer renews each entry that is older than a holder's last *change*: a seal
  * (`stand-ins.ts`), or a restart, after which the holder has forgotten its seals.
  */
-import type { ServiceCluster } from '../../../cluster/service-runtime.js'
+
 import type { Uid } from '../../../base/address.js'
+import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../membership/model/model.js'
 import { evictOldest } from '../cache-limit.js'
 

@@ -9,11 +9,11 @@
  * counts the same quorum of voters as the owner would (A4). Rule numbers refer to docs/internals/rules.md.
  */
 
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { isUid, type Uid } from '../../../base/address.js'
+import { waitAtMost } from '../../../base/time/delays.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../membership/model/model.js'
 import { sizesOf } from '../../../membership/model/size-thresholds.js'
-import { waitAtMost } from '../../../base/time/delays.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import { isStamp } from '../../authority/codec.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'

@@ -2,8 +2,9 @@
  * Detects that this node had to wait to join, so that others may be just behind it. A sole seed that has lost
  * its disk forms a cluster at once, and a unit's holder may then join just after its new owner.
  */
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+
 import { AwakeTime } from '../../../base/time/awake-time.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 
 export class LateJoin {

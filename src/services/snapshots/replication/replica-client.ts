@@ -4,13 +4,13 @@
  * member that does not answer.
  */
 
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../base/address.js'
-import { memberByUid } from '../../../membership/model/member-index.js'
-import type { Member, MemberStatus } from '../../../membership/model/model.js'
 import { isSkeinError, type SkeinError } from '../../../base/errors.js'
 import { whenAborted } from '../../../base/options/signals.js'
 import { sleep } from '../../../base/time/delays.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import type { Member, MemberStatus } from '../../../membership/model/model.js'
 import type { Stamp } from '../../authority/protocol/record.js'
 import { encodeBatch } from '../format/change-record.js'
 import { isClaim, isSnapshotMeta, readRecord } from '../format/metadata.js'

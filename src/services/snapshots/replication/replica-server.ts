@@ -3,10 +3,10 @@
  * Rule numbers refer to docs/internals/rules.md.
  */
 
-import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { text } from '../../../base/options/checks.js'
 import type { ShellClock } from '../../../base/time/clock.js'
+import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import { parse } from '../../../wire/json.js'
 import type { Authority } from '../../authority/authority.js'
 import type { Stamp } from '../../authority/protocol/record.js'

@@ -6,9 +6,10 @@
  * they have answered. It names all known owners and holders for `foundedMs`. After that, and up to
  * `removalMs`, it names only those that are known to be back.
  */
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+
 import type { Uid } from '../../../base/address.js'
 import { AwakeTime } from '../../../base/time/awake-time.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { HolderIndex } from './holder-index.js'
 import { LateJoin } from './late-join.js'

@@ -10,8 +10,9 @@
  *
  * Rule numbers refer to docs/internals/rules.md.
  */
-import type { ServiceCluster } from '../../../cluster/service-runtime.js'
+
 import type { Uid } from '../../../base/address.js'
+import type { ServiceCluster } from '../../../cluster/service-runtime.js'
 import { evictOldest } from '../cache-limit.js'
 import { isPosition } from '../format/metadata.js'
 import type { Holding, SnapshotPosition, UnitRecord } from '../model/backend.js'

@@ -1,6 +1,7 @@
 /** Exposes the current message's headers on the context. A unit handles one message at a time. */
-import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
+
 import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
+import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 
 export interface HeaderContext {
   headers: MessageHeaders

@@ -2,8 +2,9 @@
  * Builds the errors for undelivered or unanswered messages to units. `verdictOf` also tells `unit-proxy.ts`
  * whether a failed attempt may be repeated.
  */
-import type { DeliveryStep } from '../../../cluster/events/handler-failure.js'
+
 import { isSkeinError, SkeinError, type SkeinErrorCode } from '../../../base/errors.js'
+import type { DeliveryStep } from '../../../cluster/events/handler-failure.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { CutOffError, causeIn, UnsentError } from '../../../messaging/failures.js'
 import { InvalidMessageError } from '../../../messaging/invalid-message.js'

@@ -1,6 +1,8 @@
 /** Serializes the messages and maintenance tasks of one unit or entity. The message queue is bounded. */
 
 import type { X509Certificate } from 'node:crypto'
+import type { NowOrLater } from '../../../base/platform/now-or-later.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestShed } from '../../../messaging/failures.js'
 import { turnsOf } from '../../../messaging/flow/backlog.js'
@@ -8,8 +10,6 @@ import { LoadShedder, type QueuedWork } from '../../../messaging/flow/load-shedd
 import { ServiceTime } from '../../../messaging/flow/service-time.js'
 import { CURRENT_TURN, hasCaller, sheddingDeadlineOf } from '../../../messaging/message-context.js'
 import type { HandlerContext, MessageContext } from '../../../messaging/types.js'
-import type { NowOrLater } from '../../../base/platform/now-or-later.js'
-import type { ShellClock } from '../../../base/time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
 import { dispatchedTypeOf } from './call-labels.js'

@@ -5,12 +5,12 @@
 
 import { type Address, NO_UID, type Uid } from '../../../base/address.js'
 import { isSkeinError, type SkeinErrorCode } from '../../../base/errors.js'
+import { nameLength, readName } from '../../../base/platform/utf8.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { noteUnitType } from '../../../messaging/dispatch/subject.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import type { DeadLetter, DeadLetterReason } from '../../../messaging/messaging.js'
-import { nameLength, readName } from '../../../base/platform/utf8.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { type Addressee, topicOf } from '../unit-names.js'
 import { failedStepOf } from './errors.js'

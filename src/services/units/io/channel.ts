@@ -2,8 +2,8 @@
  * Sends allocation messages. In large clusters it suppresses duplicates, to avoid overloading slow members.
  */
 
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Uid } from '../../../base/address.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { AllocationMessage } from '../allocation/machine-io.js'
 import { UNIT_LIMITS } from '../limits.js'

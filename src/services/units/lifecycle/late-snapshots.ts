@@ -3,9 +3,10 @@
  * members that are present, which may be stale or missing after a full restart. That can be corrected until
  * the unit first saves.
  */
+
+import { SkeinError } from '../../../base/errors.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../membership/model/model.js'
-import { SkeinError } from '../../../base/errors.js'
 import type { SnapshotPosition } from '../../snapshots/model/backend.js'
 import type { UnitClaim, WriteGuard } from '../../snapshots/unit-claim.js'
 

@@ -1,9 +1,10 @@
 /** Tracks a node's hung handlers, and its failing starts, alarms and saves. A synchronous handler costs nothing. */
-import type { UnitFault } from '../../../cluster/diagnostics/unit-faults.js'
-import { textOf } from '../../../messaging/failures.js'
+
 import { inCleanContext } from '../../../base/platform/async-context.js'
 import { LinkedList } from '../../../base/platform/linked-list.js'
 import type { ShellClock } from '../../../base/time/clock.js'
+import type { UnitFault } from '../../../cluster/diagnostics/unit-faults.js'
+import { textOf } from '../../../messaging/failures.js'
 import { dispatchedTypeOf, unitLabel } from '../delivery/call-labels.js'
 import { isCode } from '../lifecycle/errors.js'
 import { pathOf } from '../unit-names.js'

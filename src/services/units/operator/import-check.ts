@@ -1,6 +1,7 @@
 /** Compares a record that is about to be imported with the declaration of its typed state. */
-import { textOf } from '../../../messaging/failures.js'
+
 import { jsonSizeFault } from '../../../base/options/json-text.js'
+import { textOf } from '../../../messaging/failures.js'
 import * as json from '../../../wire/json.js'
 import { refusal } from '../state/state-format.js'
 import type { StateType } from '../state/state-type.js'

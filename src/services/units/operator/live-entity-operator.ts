@@ -1,5 +1,10 @@
 /** Implements `cluster.operator.entities(name)` with commands to the shards. Its memory use is bounded. */
 
+import { SkeinError } from '../../../base/errors.js'
+import { text } from '../../../base/options/checks.js'
+import { needsAction } from '../../../base/options/default-logger.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
+import { Reader } from '../../../base/options/reader.js'
 import {
   type CheckingEntityOperator,
   checkStoredEntity,
@@ -9,11 +14,6 @@ import {
   type StoredEntity,
   staleText,
 } from '../../../cluster/entity-operator.js'
-import { SkeinError } from '../../../base/errors.js'
-import { text } from '../../../base/options/checks.js'
-import { needsAction } from '../../../base/options/default-logger.js'
-import { InvalidOptionError } from '../../../base/options/invalid-option.js'
-import { Reader } from '../../../base/options/reader.js'
 import * as json from '../../../wire/json.js'
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'

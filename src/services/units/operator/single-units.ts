@@ -2,10 +2,11 @@
  * An operator's commands to a singleton or job, which counts as one entity whose id is its name. They have their own
  * topic, because every message to such a unit goes to the application's handler.
  */
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
-import { memberByUid } from '../../../membership/model/member-index.js'
+
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { sleep } from '../../../base/time/delays.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
 import * as json from '../../../wire/json.js'
 import type { WorkPermit } from '../../coordination/permit.js'
 import type { Directory } from '../../directory/directory.js'

@@ -1,8 +1,8 @@
 /** Converts between an entity's stored record and its exported form, without loss. */
 
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import type { StoredEntity } from '../../../cluster/entity-operator.js'
 import { textOf } from '../../../messaging/failures.js'
-import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import * as json from '../../../wire/json.js'
 import { convertAt, dateFrom, dateMarksOf, datePathsIn, reviveDates } from '../state/json-dates.js'
 import { lostInJson } from '../state/losses.js'

@@ -1,6 +1,7 @@
 /** Finds every name that has stored state, for `skein entities export --all`. */
-import type { StoredName } from '../../../cluster/entity-operator.js'
+
 import { isSkeinError } from '../../../base/errors.js'
+import type { StoredName } from '../../../cluster/entity-operator.js'
 import * as json from '../../../wire/json.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
 import { readTable } from '../../snapshots/format/entity-table.js'

@@ -7,9 +7,10 @@
  *
  * A name that has reached its `alarmConcurrency` skips its turns, so its waiting alarms take no slots from others.
  */
-import { turnsOf } from '../../../messaging/flow/backlog.js'
+
 import type { ShellClock } from '../../../base/time/clock.js'
 import { waitAtMost } from '../../../base/time/delays.js'
+import { turnsOf } from '../../../messaging/flow/backlog.js'
 import { UNIT_LIMITS } from '../limits.js'
 
 /** Never rejects. */

@@ -2,11 +2,12 @@
  * The sender of one shard's alarms. An alarm is a saved message, which is sent when it is due, and again until
  * its handler has removed it. The timers follow the records, so they outlive passivation.
  */
-import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
-import { RequestDeclined } from '../../../messaging/failures.js'
+
 import { inCleanContext } from '../../../base/platform/async-context.js'
 import type { ShellClock } from '../../../base/time/clock.js'
 import { backoffMs } from '../../../base/time/delays.js'
+import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
+import { RequestDeclined } from '../../../messaging/failures.js'
 import { UNIT_LIMITS } from '../limits.js'
 
 /** What the node provides to the alarms of a shard. */

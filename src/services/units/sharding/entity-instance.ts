@@ -3,11 +3,11 @@
  * instance cannot act on the next one.
  */
 import { SkeinError } from '../../../base/errors.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
+import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { isBytes, isThenable, notBytes } from '../../../messaging/bytes.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { noteHandler } from '../../../messaging/turns/running-turn.js'
-import { InvalidOptionError } from '../../../base/options/invalid-option.js'
-import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { type Mailbox, showCertificate } from '../delivery/mailbox.js'
 import { unlessFenced } from '../lifecycle/errors.js'
 import { nothingToSave, withReceipt } from '../save.js'

@@ -1,11 +1,11 @@
 /** Addresses sharded entities from any member or client, whether or not it hosts them. */
 import { SkeinError } from '../../../base/errors.js'
-import { callTimeout } from '../../../messaging/check-options.js'
 import { optionsCheck, refuseOptions } from '../../../base/options/argument.js'
 import { integer, text } from '../../../base/options/checks.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import type { ShellClock } from '../../../base/time/clock.js'
 import { sleep } from '../../../base/time/delays.js'
+import { callTimeout } from '../../../messaging/check-options.js'
 import { shardOf } from '../allocation/offer.js'
 import { hashOf } from '../allocation/placement.js'
 import type { Hindrance } from '../delivery/errors.js'

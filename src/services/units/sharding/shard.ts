@@ -3,16 +3,16 @@
  * It stops on `passivate()`, after an idle timeout, or when its snapshot is `null`.
  */
 
-import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { SkeinError } from '../../../base/errors.js'
-import type { Payload } from '../../../messaging/bytes.js'
-import { RequestDeclined } from '../../../messaging/failures.js'
-import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { refuseGenerator } from '../../../base/options/generator.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import type { ShellClock } from '../../../base/time/clock.js'
 import { withTimeout } from '../../../base/time/with-timeout.js'
+import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
+import type { Payload } from '../../../messaging/bytes.js'
+import { RequestDeclined } from '../../../messaging/failures.js'
+import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { inSlices, type Priority, visitAll } from '../../snapshots/changes/slices.js'
 import { SNAPSHOT_LIMITS } from '../../snapshots/limits.js'
 import { withHeaders } from '../delivery/current-message.js'

@@ -1,10 +1,10 @@
 /** `sharded`: distributes entities over the nodes that declare them, and routes messages by entity id. */
 
-import { concurrencyCheck } from '../../../messaging/flow/handle-options.js'
 import { callable, flag, integer } from '../../../base/options/checks.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../../base/options/reader.js'
 import { type ShellClock, TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
+import { concurrencyCheck } from '../../../messaging/flow/handle-options.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Unit } from '../delivery/unit-proxy.js'

@@ -2,8 +2,9 @@
  * Finds zod's `catch` and valibot's `fallback` in a schema. Standard Schema cannot tell a fallback from a valid
  * result that equals it, such as a list that a filter has emptied. The schema inside the fallback can.
  */
-import { schemaOf } from '../../../messaging/codecs/shape.js'
+
 import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
+import { schemaOf } from '../../../messaging/codecs/shape.js'
 import { type Fields, isObject } from './values.js'
 
 /** The result is undefined if the value is invalid. */

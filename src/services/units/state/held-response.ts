@@ -3,9 +3,9 @@
  * both can share one write.
  */
 
+import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { isBytes } from '../../../messaging/bytes.js'
-import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import type { UnitAnswer } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 

@@ -3,8 +3,8 @@
  * strings: a CR, and then one mark for each text that looks like a date, in the order of the document.
  */
 import { types } from 'node:util'
-import { type Refuse, type StandardSchema, validate } from '../../../messaging/codecs/shape.js'
 import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
+import { type Refuse, type StandardSchema, validate } from '../../../messaging/codecs/shape.js'
 import type { Path } from './differences.js'
 import { copyOf, defineField, type Fields, isObject } from './values.js'
 

@@ -1,5 +1,7 @@
 /** Encodes, decodes and validates a typed state. Its errors have the code `ERR_SKEIN_INVALID_STATE`. */
 import { SkeinError } from '../../../base/errors.js'
+import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
+import { utf8BytesMax, writeUtf8 } from '../../../base/platform/utf8.js'
 import { isBytes, notBytes } from '../../../messaging/bytes.js'
 import type { Codec } from '../../../messaging/codecs/codec.js'
 import { parseJson, stringifyJson } from '../../../messaging/codecs/json.js'
@@ -15,8 +17,6 @@ import {
 import { textOf } from '../../../messaging/failures.js'
 import { issueText } from '../../../messaging/invalid-message.js'
 import { STRUCTURED_CODEC } from '../../../messaging/values/structured.js'
-import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
-import { utf8BytesMax, writeUtf8 } from '../../../base/platform/utf8.js'
 import * as json from '../../../wire/json.js'
 import { type Conversion, findHarm, type HarmfulConversion } from './conversions.js'
 import { type Fallback, fallbacksOf } from './declared-fallbacks.js'

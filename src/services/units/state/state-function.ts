@@ -2,10 +2,11 @@
  * Calls a `state` function. The instance gets a copy of the result, and no change flows in either direction: the
  * result may be a constant, through which one entity's data would reach another.
  */
-import { isThenable } from '../../../messaging/bytes.js'
-import { textOf } from '../../../messaging/failures.js'
+
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import type { Logger } from '../../../base/options/types.js'
+import { isThenable } from '../../../messaging/bytes.js'
+import { textOf } from '../../../messaging/failures.js'
 import { DeclaredFields, sourceDigestOf, splitDigests } from './declared-fields.js'
 import type { Path } from './differences.js'
 import { lend } from './shared-objects.js'

@@ -1,10 +1,11 @@
 /** One declaration of a typed state. It creates initial states, and converts stored ones to the current shape. */
-import type { EventOf } from '../../../cluster/events/events.js'
-import { textOf } from '../../../messaging/failures.js'
+
 import { callable, flag, integer, oneOf } from '../../../base/options/checks.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import type { Reader } from '../../../base/options/reader.js'
 import type { Logger } from '../../../base/options/types.js'
+import type { EventOf } from '../../../cluster/events/events.js'
+import { textOf } from '../../../messaging/failures.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { DeclaredFields, type FieldChanges, fieldAt, lacks } from './declared-fields.js'
 import type { Path } from './differences.js'

@@ -1,9 +1,9 @@
 /** An entity with a `state`: its context, its hooks and its alarm. */
 
 import { types } from 'node:util'
-import { noteHandler } from '../../../messaging/turns/running-turn.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
+import { noteHandler } from '../../../messaging/turns/running-turn.js'
 import type { EntityInstance, RunningEntity } from '../sharding/entity-instance.js'
 import type { Turn } from '../turns/turn.js'
 import { DeferredCalls } from './deferred-calls.js'

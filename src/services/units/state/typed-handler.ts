@@ -1,8 +1,9 @@
 /** Adapts the `handle` of a declaration with a `state`. All instances share the result, as a method. */
-import { noteHandler } from '../../../messaging/turns/running-turn.js'
+
 import { refuseGenerator } from '../../../base/options/generator.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
+import { noteHandler } from '../../../messaging/turns/running-turn.js'
 import { wrapHandler } from '../delivery/in-place.js'
 import type { Turn } from '../turns/turn.js'
 import type { UnitAnswer } from '../unit.js'

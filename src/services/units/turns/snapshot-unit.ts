@@ -1,8 +1,9 @@
 /** A hosted unit with a hand-written `snapshot` that saves before each response. */
-import { isBytes, notBytes } from '../../../messaging/bytes.js'
-import { RequestDeclined, textOf } from '../../../messaging/failures.js'
+
 import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
 import { Deferred } from '../../../base/time/deferred.js'
+import { isBytes, notBytes } from '../../../messaging/bytes.js'
+import { RequestDeclined, textOf } from '../../../messaging/failures.js'
 import { wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import { wrapHandler } from '../delivery/in-place.js'
 import type { HostOptions } from '../host-options.js'

@@ -8,9 +8,13 @@
  *   The `drain()` of a full batch counts as such a request.
  */
 
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { NO_UID } from '../../../base/address.js'
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
+import { forgetAbort, whenAborted } from '../../../base/options/signals.js'
+import { bindContext } from '../../../base/platform/async-context.js'
+import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
+import { TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { isThenable } from '../../../messaging/bytes.js'
 import { about } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
@@ -25,10 +29,6 @@ import {
   type TurnMessage,
   type TurnRequest,
 } from '../../../messaging/turns/running-turn.js'
-import { forgetAbort, whenAborted } from '../../../base/options/signals.js'
-import { bindContext } from '../../../base/platform/async-context.js'
-import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
-import { TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
 import { turnEnds } from '../../snapshots/changes/slices.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
 import { UNIT_LIMITS } from '../limits.js'

@@ -1,5 +1,6 @@
 /** Checks the SWIM and Lifeguard models against the formulas and constants of their papers. */
 import { describe, expect, test } from 'vitest'
+import { createRandom } from '../../../../src/base/time/random.js'
 import { DatagramWorld } from '../../../../src/lab/accuracy/protocols/datagram-world.js'
 import { starvation } from '../../../../src/lab/accuracy/protocols/experiments/stalls.js'
 import { PROTOCOLS } from '../../../../src/lab/accuracy/protocols/protocols.js'
@@ -12,7 +13,6 @@ import {
 } from '../../../../src/lab/accuracy/protocols/swim/settings.js'
 import { type SwimMessage, SwimNode } from '../../../../src/lab/accuracy/protocols/swim/swim-node.js'
 import { ALL, type Testbed } from '../../../../src/lab/accuracy/protocols/testbed.js'
-import { createRandom } from '../../../../src/base/time/random.js'
 
 function cluster(size: number, seed: number, settings: SwimSettings = SWIM): Testbed {
   return new DatagramWorld<SwimMessage>({ size, seed }, (port) => new SwimNode(port, settings))

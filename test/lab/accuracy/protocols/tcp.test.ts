@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
-import { TcpEnd } from '../../../../src/lab/accuracy/protocols/tcp.js'
 import { createRandom } from '../../../../src/base/time/random.js'
 import { VirtualClock } from '../../../../src/base/time/virtual-clock.js'
+import { TcpEnd } from '../../../../src/lab/accuracy/protocols/tcp.js'
 
 const losesFirst = (count: number) => () => count-- > 0
 

@@ -1,8 +1,8 @@
 /** Compares the dashboard's model with the state of the node that feeds it. */
 import { describe, expect, it } from 'vitest'
 import { explanationOf } from '../../../../src/cluster/diagnostics/explanation.js'
-import type { ClusterState } from '../../../../src/membership/model/model.js'
 import { type SimNode, Simulation } from '../../../../src/lab/sim/simulation.js'
+import type { ClusterState } from '../../../../src/membership/model/model.js'
 import { ClusterView, nodesOf } from '../../../../src/operate/management/dashboard/view/cluster-view.js'
 import { findings } from '../../../../src/operate/management/dashboard/view/findings.js'
 import { headline } from '../../../../src/operate/management/dashboard/view/headline.js'

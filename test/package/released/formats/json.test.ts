@@ -4,8 +4,8 @@
  */
 
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
-import { contactJson, readContact } from '../../../../src/discovery/bootstrap/contact.js'
 import { VIEW } from '../../../../src/cluster/client-views.js'
+import { contactJson, readContact } from '../../../../src/discovery/bootstrap/contact.js'
 import { decodeFrame, encodeFrame } from '../../../../src/integrations/frameworks/nestjs/protocol.js'
 import { decodePacket, encodePacket } from '../../../../src/integrations/frameworks/socket-io/packet-codec.js'
 import { pack, unpack } from '../../../../src/messaging/broadcast/protocol.js'

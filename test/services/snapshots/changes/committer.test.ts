@@ -1,9 +1,9 @@
 /** Batches of saves, on disks that answer when the test says so. */
 import { expect, test, vi } from 'vitest'
+import { Deferred } from '../../../../src/base/time/deferred.js'
 import type { Appended, Update } from '../../../../src/services/snapshots/model/backend.js'
 import { AvoidedDisks } from '../../../../src/services/snapshots/replication/avoided-disks.js'
 import { Committer } from '../../../../src/services/snapshots/replication/committer.js'
-import { Deferred } from '../../../../src/base/time/deferred.js'
 import { failure, member, outcome, ScriptedNode, settled } from '../../units/scripted-node.js'
 import { BYTES, markOf } from '../backends.js'
 

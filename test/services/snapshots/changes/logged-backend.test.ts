@@ -1,5 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { SkeinError } from '../../../../src/base/errors.js'
+import { Deferred } from '../../../../src/base/time/deferred.js'
 import { ChangeLog } from '../../../../src/services/snapshots/changes/change-log.js'
 import {
   MemoryBackend,
@@ -14,7 +15,6 @@ import { StoreMonitor } from '../../../../src/services/snapshots/store-monitor.j
 import { UnitClaim } from '../../../../src/services/snapshots/unit-claim.js'
 import type { Storage } from '../../../../src/services/storage/storage.js'
 import { StateWriter } from '../../../../src/services/units/lifecycle/state-writer.js'
-import { Deferred } from '../../../../src/base/time/deferred.js'
 import { gate } from '../../units/scripted-node.js'
 import { markOf, ownerOf } from '../backends.js'
 import { storeOn } from './one-disk.js'

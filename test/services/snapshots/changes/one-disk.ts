@@ -1,4 +1,6 @@
 /** A store on a single logged disk, without a cluster. */
+
+import { systemClock } from '../../../../src/base/time/clock.js'
 import { LoggedBackend } from '../../../../src/services/snapshots/changes/logged-backend.js'
 import { FencedStore } from '../../../../src/services/snapshots/fenced-store.js'
 import type { FileStore, SnapshotBackend } from '../../../../src/services/snapshots/model/backend.js'
@@ -6,7 +8,6 @@ import { AvoidedDisks } from '../../../../src/services/snapshots/replication/avo
 import { Committer, type CommitterParts } from '../../../../src/services/snapshots/replication/committer.js'
 import type { OnFault } from '../../../../src/services/storage/faults.js'
 import type { Storage } from '../../../../src/services/storage/storage.js'
-import { systemClock } from '../../../../src/base/time/clock.js'
 import { member, ScriptedNode } from '../../units/scripted-node.js'
 
 export async function storeOn(files: FileStore, storage: Storage, onFault: OnFault, compactBytesMin = 1000) {

@@ -1,8 +1,8 @@
 /** Which records share a commit. */
 import { setImmediate } from 'node:timers/promises'
 import { expect, test } from 'vitest'
-import { RecordGroups } from '../../../../src/services/snapshots/changes/record-groups.js'
 import { Deferred } from '../../../../src/base/time/deferred.js'
+import { RecordGroups } from '../../../../src/services/snapshots/changes/record-groups.js'
 
 test('records that arrive during a failing commit share the next', async () => {
   const first = new Deferred<never>()

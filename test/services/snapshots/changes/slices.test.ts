@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, test } from 'vitest'
-import { inSlices, visitAll } from '../../../../src/services/snapshots/changes/slices.js'
 import { systemClock } from '../../../../src/base/time/clock.js'
+import { inSlices, visitAll } from '../../../../src/services/snapshots/changes/slices.js'
 
 test('later slices do not see the async context of a caller', async () => {
   const [storage, seen] = [new AsyncLocalStorage<string>(), [] as unknown[]]

@@ -1,11 +1,11 @@
 /** Random changes to a shard, with a plain model of the state that they must produce. */
 
+import { createRandom } from '../../../../src/base/time/random.js'
 import { atOnce } from '../../../../src/services/snapshots/changes/slices.js'
 import { readTable } from '../../../../src/services/snapshots/format/entity-table.js'
 import type { SnapshotClaim } from '../../../../src/services/snapshots/snapshot-store.js'
 import { UnitClaim } from '../../../../src/services/snapshots/unit-claim.js'
 import { EntityStates } from '../../../../src/services/units/sharding/entity-states.js'
-import { createRandom } from '../../../../src/base/time/random.js'
 
 export type Contents = Readonly<Record<string, string>>
 

@@ -1,8 +1,8 @@
 /** Which measurements make a disk slow. */
 import { expect, test } from 'vitest'
+import { systemClock } from '../../../../src/base/time/clock.js'
 import { DiskSpeeds } from '../../../../src/services/snapshots/model/disk-speeds.js'
 import { startDiskTime } from '../../../../src/services/snapshots/replication/disk-time.js'
-import { systemClock } from '../../../../src/base/time/clock.js'
 
 function disksOf(members: number) {
   const speeds = new DiskSpeeds()

@@ -1,8 +1,8 @@
 /** The pace at which a node starts its alarms. */
 import { setImmediate } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
-import { AlarmQueue } from '../../../../src/services/units/sharding/alarm-queue.js'
 import type { EventLoop } from '../../../../src/base/time/clock.js'
+import { AlarmQueue } from '../../../../src/services/units/sharding/alarm-queue.js'
 
 it('lets the event loop turn after 10 ms of handlers', async () => {
   let [nowMs, fired] = [0, 0]

@@ -1,6 +1,13 @@
 /** Units with a typed state run on nodes that can load it. */
 import { expect, it, onTestFinished } from 'vitest'
-import { type Cluster, dispatch, message, on, type Unit, type UnitContext } from '../../../../src/node/index.js'
+import {
+  type Cluster,
+  dispatch,
+  message,
+  on,
+  type Unit,
+  type UnitContext,
+} from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { KINDS } from './app.js'
 

@@ -1,11 +1,11 @@
 import { describe, expect, it } from 'vitest'
+import { createRandom } from '../../../../src/base/time/random.js'
 import {
   type Lateness,
   latenessTail,
   linkQuality,
   RETRANSMIT_MS,
 } from '../../../../src/transport/detectors/quality/lateness.js'
-import { createRandom } from '../../../../src/base/time/random.js'
 
 const quiet: Lateness = { meanMs: 0, deviationMs: 10, lostShare: 0 }
 

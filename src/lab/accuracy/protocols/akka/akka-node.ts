@@ -8,8 +8,9 @@
  * set has been stable for 20 s, the first reachable member removes it, if it is a minority and `removes` is
  * set. Waiting for convergence, joining and down-all-when-unstable are not modelled.
  */
-import { PhiAkkaDetector, type PhiAkkaOptions } from '../../../../transport/detectors/phi-akka.js'
+
 import { randomInteger } from '../../../../base/time/random.js'
+import { PhiAkkaDetector, type PhiAkkaOptions } from '../../../../transport/detectors/phi-akka.js'
 import type { Port, Process } from '../datagram-world.js'
 import { ringOf } from '../rings.js'
 

@@ -1,10 +1,10 @@
 /** Step 8: a node closes and counts connections that send invalid data, and is otherwise unaffected. */
 import { connect } from 'node:net'
+import { wallClockMs } from '../../../../cli/agent-lines.js'
 import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../../../../transport/limits.js'
 import type { BadInputReason } from '../../../../transport/transport.js'
 import { FrameKind } from '../../../../wire/frame.js'
 import { encodeHello } from '../../../../wire/hello.js'
-import { wallClockMs } from '../../../../cli/agent-lines.js'
 import { type DemoContext, WAIT } from '../context.js'
 import type { DemoAgent } from '../demo-agent.js'
 import { StepFailure } from '../fleet.js'

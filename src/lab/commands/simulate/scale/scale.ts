@@ -1,13 +1,13 @@
 /** `skein simulate --scenario scale`: runs one very large cluster in a worker with a heap sized for it. */
 
 import { Worker } from 'node:worker_threads'
-import { durationText } from '../../../../cluster/text/duration.js'
 import { isSkeinError } from '../../../../base/errors.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../../cli/exit.js'
 import { printCodedFailure, printFailure } from '../../../../cli/failure.js'
 import { linePrinter } from '../../../../cli/line-printer.js'
-import { StatusLine } from '../../status-line.js'
 import { type Paint, painter, wantsColours } from '../../../../cli/style.js'
+import { durationText } from '../../../../cluster/text/duration.js'
+import { StatusLine } from '../../status-line.js'
 import { workLines } from '../../work-lines.js'
 import { checkMemory, memoryMiBFor } from './memory.js'
 import type { ScaleMessage, ScalePlan, ScaleProgress, ScaleResult } from './worker.js'

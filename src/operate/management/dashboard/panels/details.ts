@@ -1,6 +1,7 @@
 /** The details panel of the selected member. */
-import { durationText } from '../../../../cluster/text/duration.js'
+
 import { formatAddress, startOf, type Uid } from '../../../../base/address.js'
+import { durationText } from '../../../../cluster/text/duration.js'
 import type { Member } from '../../../../membership/model/model.js'
 import { element } from '../../../page/element.js'
 import { digits } from '../../../page/format.js'

@@ -1,6 +1,7 @@
 /** The list of problems, and the panel with the status of the healthy subsystems. */
-import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
+
 import type { Uid } from '../../../../base/address.js'
+import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { element } from '../../../page/element.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { Finding } from '../view/failures.js'

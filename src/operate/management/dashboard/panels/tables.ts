@@ -1,10 +1,11 @@
 /** The Members and Links tabs. */
-import { durationText } from '../../../../cluster/text/duration.js'
+
 import { formatAddress } from '../../../../base/address.js'
+import { durationText } from '../../../../cluster/text/duration.js'
 import type { Member } from '../../../../membership/model/model.js'
+import type { PeerStatus } from '../../../../transport/transport.js'
 import { element } from '../../../page/element.js'
 import { digits, MISSING } from '../../../page/format.js'
-import type { PeerStatus } from '../../../../transport/transport.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { ranksOf } from '../view/notes.js'
 import type { PageState, Show } from './panel.js'

@@ -1,9 +1,9 @@
 /** The dashboard's model, built from the snapshot, later events and the latest explanation. Pure. */
 
+import { compareAddress, type Uid, type UniqueAddress } from '../../../../base/address.js'
 import type { ClusterExplanation, Explained } from '../../../../cluster/diagnostics/explanation.js'
 import type { Closed, EventOf, StreamItem } from '../../../../cluster/events/events.js'
 import { eventText } from '../../../../cluster/text/events.js'
-import { compareAddress, type Uid, type UniqueAddress } from '../../../../base/address.js'
 import type { Blocker, ClusterState, Member, OtherCluster } from '../../../../membership/model/model.js'
 import type { MemberFacts } from '../../../../membership/view/explain.js'
 

@@ -1,6 +1,7 @@
 /** The node's sentences are as old as the last poll. This advances their durations, so that all panels agree. */
-import { durationText } from '../../../../cluster/text/duration.js'
+
 import type { Uid } from '../../../../base/address.js'
+import { durationText } from '../../../../cluster/text/duration.js'
 import type { ClusterView } from './cluster-view.js'
 
 /** Whole seconds: tenths would flicker. */

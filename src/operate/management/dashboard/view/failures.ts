@@ -3,10 +3,11 @@
  * that waits for the member, each time with its own clock and remedy. Those descriptions become the effects of
  * the member's finding, and `findings.ts` lists only the rest of the explanation.
  */
+
+import type { Uid } from '../../../../base/address.js'
 import type { PendingWait } from '../../../../cluster/diagnostics/authority-facts.js'
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import type { WorkWait } from '../../../../cluster/diagnostics/work-waits.js'
-import type { Uid } from '../../../../base/address.js'
 import type { MemberFacts } from '../../../../membership/view/explain.js'
 import type { ClusterView } from './cluster-view.js'
 import { downingText, memberText, seconds } from './durations.js'

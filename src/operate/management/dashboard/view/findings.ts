@@ -1,10 +1,10 @@
 /** Derives the list of problems from an explanation, most severe first. */
 
+import type { Uid } from '../../../../base/address.js'
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { nodeText } from '../../../../cluster/text/events.js'
 import { faultLines } from '../../../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../../../cluster/text/waits.js'
-import type { Uid } from '../../../../base/address.js'
 import type { ClusterView } from './cluster-view.js'
 import { convergenceText, downingText, memberText } from './durations.js'
 import { type Finding, hasFailed, LISTED_MAX, memberFindings, separateFailures } from './failures.js'

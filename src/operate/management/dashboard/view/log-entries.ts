@@ -1,8 +1,9 @@
 /** Turns events into entries of the event list, and summarises repeats as the node's log does. */
+
+import type { Uid } from '../../../../base/address.js'
 import type { ShellEvent } from '../../../../cluster/events/events.js'
 import { RepeatSummary } from '../../../../cluster/events/repeats.js'
 import { type EventText, eventText } from '../../../../cluster/text/events.js'
-import type { Uid } from '../../../../base/address.js'
 import { nodesOf } from './cluster-view.js'
 
 export interface Entry extends EventText {
