@@ -79,36 +79,6 @@ export const realAgents = {
   }),
 }
 
-const SERF_ROWS = {
-  formSeconds: 'Formation, s',
-  crashSeconds: 'All nodes detect a killed process, s',
-  silentSeconds: 'All nodes detect a paused process, s',
-  cpuMsPerNodeSecond: 'CPU time of an idle node, ms/s',
-  wireBytesPerNodeSecond: 'Its traffic with headers, B/s',
-  falseUnreachable: 'False unreachables',
-}
-
-export const serf = {
-  page,
-  command: 'bench vs-serf --nodes 30 --profiles lan --runs 3 --timeout 40',
-  smoke: '--nodes 10 --runs 1',
-  seconds: 165,
-  needs: ['serf'],
-  format([lines]) {
-    const runs = lines[0].peers.skein.runs.length
-    // A run ends at the first scenario that does not converge.
-    const cell = (peer) =>
-      peer
-        ? `${range(peer)}${peer.runs.length < runs ? `, in ${peer.runs.length} of ${runs} runs` : ''}`
-        : 'no result'
-    const rows = Object.entries(SERF_ROWS).map(([name, title]) => {
-      const { peers } = lines.find(({ measure }) => measure === name)
-      return [title, cell(peers.skein), cell(peers['serf lan'])]
-    })
-    return { text: table([`${lines[0].nodes} nodes`, 'skein', 'serf'], rows), method: medians(runs) }
-  },
-}
-
 export const simulator = {
   page: 'docs/lab/simulator.md',
   command: 'skein simulate --scenario scale --nodes 1000 --seed 1',

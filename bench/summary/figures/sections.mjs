@@ -10,18 +10,8 @@
 //   format(outputs) -> {text, method?, headline?, files?}; `headline` is a phrase in the README
 
 import { DILATED, load } from './load.mjs'
-import { accuracy, detection, realAgents, serf, simulator } from './membership.mjs'
-import {
-  frameworks,
-  gateway,
-  overload,
-  rolling,
-  rpc,
-  service,
-  streams,
-  transport,
-  workloads,
-} from './messaging.mjs'
+import { accuracy, detection, realAgents, simulator } from './membership.mjs'
+import { gateway, rolling, service } from './messaging.mjs'
 import { locks, saves } from './services.mjs'
 
 export const SECTIONS = {
@@ -29,18 +19,11 @@ export const SECTIONS = {
   locks,
   saves,
   load,
-  serf,
   simulator,
   accuracy,
   service,
   gateway,
-  workloads,
-  streams,
-  overload,
   rolling,
-  rpc,
-  transport,
-  frameworks,
   'real-agents': realAgents,
   ...DILATED,
 }
