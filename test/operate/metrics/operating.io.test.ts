@@ -41,6 +41,7 @@ const { groups } = parse(read('alerts.yaml')) as { groups: { rules: Rule[] }[] }
 const rules = groups.flatMap((group) => group.rules)
 const dashboard = JSON.parse(read('grafana-dashboard.json')) as Dashboard
 const page = read('monitoring.md')
+const reference = read('../reference/metrics.md')
 
 const LABELS = new Map(
   METRICS.map((metric) => [
@@ -182,19 +183,16 @@ describe('grafana-dashboard.json', () => {
   })
 })
 
-it('monitoring.md lists every metric, and none that is not there', () => {
+it('metrics.md lists every metric, and neither page names one that is not there', () => {
   const expected = METRICS.map((metric) => {
     const { kind, label, help } = metric
     return `| \`${prometheusName(metric)}\` | ${kind} | ${label === undefined ? '' : `\`${label}\``} | ${help} |`
   })
   for (const { name, kind, labels, help } of CALL_METRICS)
     expected.push(`| \`${name}\` | ${kind} | \`${labels.join('`, `')}\` | ${help} |`)
-  const table = page
-    .slice(page.indexOf('## All metrics'))
-    .split('\n')
-    .filter((line) => line.startsWith('| `skein_'))
+  const table = reference.split('\n').filter((line) => line.startsWith('| `skein_'))
   expect(table).toEqual(expected)
-  const named = labelsIn(page, /`(skein_\w+)/g).filter(
+  const named = labelsIn(page + reference, /`(skein_\w+)/g).filter(
     (name) => !name.startsWith('skein_cluster') && name !== 'skein_node',
   )
   expect(named.filter((name) => !LABELS.has(name))).toEqual([])
