@@ -9,13 +9,13 @@ import { folderForFile } from '../../support/folders.js'
 const ROOT = fileURLToPath(new URL('../../../', import.meta.url))
 const EXAMPLE = /Save this as `(\S+)`.*?```\w+\n(.*?)```\s+```sh\nnpx skein ([^\n]+)/gs
 
-it.each(['benchmark-detectors', 'load-test'])(
+it.each(['benchmark-detectors', 'run-a-load-test'])(
   'the examples of the %s guide succeed',
   async (guide) => {
     const folder = folderForFile()
     mkdirSync(join(folder, 'node_modules'))
     symlinkSync(ROOT, join(folder, 'node_modules/skein'), 'junction')
-    const examples = [...readFileSync(join(ROOT, `docs/guides/${guide}.md`), 'utf8').matchAll(EXAMPLE)]
+    const examples = [...readFileSync(join(ROOT, `docs/lab/${guide}.md`), 'utf8').matchAll(EXAMPLE)]
     expect(examples.length).toBeGreaterThan(0)
     for (const [, file, content, command] of examples) {
       writeFileSync(join(folder, file!), content!)
