@@ -1,4 +1,4 @@
-// Adapts the connect timeout to each address, like `src/transport/control/dial-timeouts.ts`. It starts at
+// Adapts the connect timeout to each address, like `src/transport/control/plane-context.ts`. It starts at
 // `connect_timeout_ms`, doubles after a timeout, and follows the duration of the last handshake.
 #pragma once
 

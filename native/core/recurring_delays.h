@@ -1,7 +1,7 @@
 // Detects the end of recurring heartbeat delays, such as those of a flapping switch. The detector can then
 // ignore the delayed samples, instead of staying slow for a whole window. The delays are over once none has
 // occurred for twice their longest gap, so periodic ones never are. The TypeScript equivalent is in
-// `src/transport/detectors/recurring-delays.ts`.
+// `src/transport/detectors/phi-sent.ts`.
 #pragma once
 
 #include <algorithm>

@@ -1,4 +1,5 @@
 /** `skein agent`: defines the flags and converts them to the options of one node. */
+
 import { Command, Option } from 'commander'
 import { isSkeinError } from '../base/errors.js'
 import { warnOfSetting } from '../base/options/setting-warning.js'
@@ -13,8 +14,8 @@ import {
   TRANSPORT_SETTINGS,
 } from '../node/settings/table.js'
 import { sourcesOf, warnOfIgnoredTls } from '../node/settings/tls.js'
+import type * as Agent from './agent.js'
 import { exitHelp } from './exit.js'
-import { importAgent } from './import-agent.js'
 import { addSettingFlags, warnOfUnusedVariables } from './setting-flags.js'
 
 /** The parsed flags. `joinCluster` validates their values. */
@@ -100,4 +101,9 @@ export function flagsOf(command: Command, env = process.env): AgentFlags {
   if (flags.fromEnv !== true) return flags
   const explicit = Object.entries(flags).filter(([name]) => command.getOptionValueSource(name) === 'cli')
   return { ...flags, ...settingsFromEnv(env, Object.fromEntries(explicit)) }
+}
+
+/** Imports the agent lazily from its bundle, which loads faster than the separate modules. */
+function importAgent(): Promise<typeof Agent> {
+  return import(new URL('../entries/agent.js', import.meta.url).href)
 }

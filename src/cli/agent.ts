@@ -2,8 +2,11 @@
  * Runs one node as a process: prints its events, leaves on a signal, and sets an exit code for supervisors.
  */
 
+import { createHash } from 'node:crypto'
 import diagnostics from 'node:diagnostics_channel'
-import { formatAddress } from '../base/address.js'
+import { homedir } from 'node:os'
+import { isAbsolute, join } from 'node:path'
+import { formatAddress, parseAddress } from '../base/address.js'
 import { errorText, isSkeinError } from '../base/errors.js'
 import { DefaultLogger } from '../base/options/default-logger.js'
 import type { Logger } from '../base/options/types.js'
@@ -17,11 +20,10 @@ import type { Cluster } from '../node/skein-node.js'
 import type { Controlled } from '../operate/control-socket/commands.js'
 import { Outsider } from '../operate/control-socket/outsider.js'
 import { type OpenedControl, openControl } from '../operate/control-socket/server.js'
-import type { MembersFile } from '../services/storage/members-file.js'
+import { MembersFile } from '../services/storage/members-file.js'
 import { AgentCertificates, type AgentSources } from './agent-certificates.js'
 import { serveParent } from './agent-control.js'
 import { humanLine, jsonLine, type Line } from './agent-lines.js'
-import { memoryOf } from './agent-memory.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from './exit.js'
 import { USAGE_CODE } from './failure.js'
 import { Output } from './output.js'
@@ -223,4 +225,64 @@ function hookSignals(onFirst: () => void): () => void {
   return () => {
     for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
   }
+}
+
+// Locates the file in which an agent without a data directory persists its member list: one file per node in
+// the user's state directory. A node on port 0 has no stable identity, so it gets no file.
+
+interface RememberedNode {
+  readonly cluster: string
+  /** Undefined if it defaults to the address. */
+  readonly nodeId: string | undefined
+  readonly listen: string
+}
+
+/** Limits the readable part of the file name. The digest makes the name unique. */
+const LABEL_CHARACTERS_MAX = 32
+const DIGEST_DIGITS = 16
+
+/** Returns undefined if the node gets no file. Does no I/O; `log` receives later read and write errors. */
+export function memoryOf(node: RememberedNode, log: (message: string) => void): MembersFile | undefined {
+  const { port = 0 } = parseAddress(node.listen) ?? {}
+  if (port === 0) return undefined
+  const folder = stateFolder()
+  if (folder === undefined) {
+    log(`cannot persist the member list: there is no home directory; ${REMEDY}`)
+    return undefined
+  }
+  return new MembersFile(join(folder, fileNameOf(node)), node.cluster, ({ path, fault }) =>
+    log(`cannot use the saved member list in ${path}: ${fault}; ${REMEDY}`),
+  )
+}
+
+const REMEDY = 'the node keeps running. Set $XDG_STATE_HOME to another directory, or pass --no-memory'
+
+/** The XDG specification says to ignore a relative path. */
+function stateFolder(): string | undefined {
+  const given = process.env['XDG_STATE_HOME'] ?? ''
+  if (isAbsolute(given)) return join(given, 'skein')
+  const home = homeFolder()
+  return isAbsolute(home) ? join(home, '.local', 'state', 'skein') : undefined
+}
+
+/** `homedir()` throws for a user without a passwd entry. */
+function homeFolder(): string {
+  try {
+    return homedir()
+  } catch {
+    return ''
+  }
+}
+
+/** Returns a unique file name without path separators, whatever the inputs contain. */
+export function fileNameOf({ cluster, nodeId, listen }: RememberedNode): string {
+  const names = [cluster, nodeId ?? listen]
+  const digest = createHash('sha256')
+    .update(JSON.stringify([...names, listen]))
+    .digest('hex')
+  return `${[...names.map(labelOf), digest.slice(0, DIGEST_DIGITS)].join('-')}.json`
+}
+
+function labelOf(name: string): string {
+  return name.replace(/[^A-Za-z0-9_]+/g, '_').slice(0, LABEL_CHARACTERS_MAX)
 }

@@ -1,11 +1,9 @@
 /** Builds a member from its options (transport, state machine and node) and joins the cluster. */
-
-import type { Address, Uid } from '../base/address.js'
+import { type Address, formatAddress, sameAddress, type Uid } from '../base/address.js'
 import { isLoopback } from '../base/options/checks.js'
 import { forgetAbort, whenAborted } from '../base/options/signals.js'
 import { inCleanContext } from '../base/platform/async-context.js'
-import type { ShellClock } from '../base/time/clock.js'
-import { systemClock } from '../base/time/clock.js'
+import { type ShellClock, systemClock } from '../base/time/clock.js'
 import { Deferred } from '../base/time/deferred.js'
 import { nextTick } from '../base/time/unfaked.js'
 import { Machine } from '../membership/machine.js'
@@ -21,8 +19,7 @@ import { refuseOpenListener } from '../transport/open-listener.js'
 import type { TransportFactory, TransportOptions } from '../transport/transport.js'
 import { decodeMessage, encodeMessage } from '../wire/messages.js'
 import { joinChannel } from './events/tracing.js'
-import { isCopy } from './founding/copied-disk.js'
-import type { LastMembersStore } from './founding/last-members.js'
+import type { LastMembersStore, StoredMember } from './founding/last-members.js'
 import type { MessageCodec } from './lifecycle/driver.js'
 import { joinAborted } from './lifecycle/join-failure.js'
 import { type NodeSources, systemSources } from './lifecycle/sources.js'
@@ -234,4 +231,38 @@ function machineSettings(
     random: options.random,
   } satisfies Partial<MachineSettings> & Record<SharedName, unknown>
   return { ...MACHINE_DEFAULTS, ...given }
+}
+
+// Recognises a stored member list that belongs to another node, such as one in a backup that is being tested.
+// The starting node ignores such a list, so that it does not join the original's cluster (F5 in
+// docs/internals/rules.md).
+
+interface StartingNode {
+  /** Undefined if it is generated at each start. */
+  readonly nodeId: string | undefined
+  readonly listen: Address
+  readonly advertise: Address
+  readonly seeds: readonly Address[] | undefined
+}
+
+const LOOPBACK = /^(localhost$|127\.|::1$)/
+
+/**
+ * True if a node without discovery has no seed but itself, and is not the node that wrote `stored`. A nodeId
+ * that is generated or follows the address changes with a move, so it counts only together with new seeds.
+ */
+export function isCopy(stored: readonly StoredMember[], node: StartingNode): boolean {
+  const { nodeId, listen, seeds = [] } = node
+  const own = { host: node.advertise.host, port: node.advertise.port || listen.port }
+  const isOwn = (seed: Address) =>
+    sameAddress(seed, own) ||
+    (seed.port === listen.port && (seed.host === listen.host || LOOPBACK.test(seed.host)))
+  const members = stored.filter((member) => member.nodeId !== '')
+  if (members.length === 0 || !seeds.every(isOwn) || members.some((one) => one.nodeId === nodeId))
+    return false
+  const storedSeeds = stored.filter(({ isSeed }) => isSeed)
+  const keepsSeed = storedSeeds.some(({ address }) => seeds.some((seed) => sameAddress(seed, address)))
+  if (!keepsSeed && storedSeeds.length + seeds.length > 0) return true
+  const hasExplicitId = nodeId !== undefined && nodeId !== formatAddress(own)
+  return hasExplicitId && !members.some(({ address }) => sameAddress(address, own))
 }

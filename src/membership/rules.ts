@@ -13,17 +13,15 @@
  * 6. Publish: update the users' view and emit its events.
  * 7. Terminate, if this node is down or removed. Users have then seen the events that explain why.
  *
- * After gossip, a member of a large cluster runs only the stages whose inputs have changed (`rule-inputs.ts`).
+ * After gossip, a member of a large cluster runs only the stages whose inputs have changed (`RuleInputs`).
  * Any other input, and any timer but those of the view and of acks, runs all stages. The leader always runs 2 to 4.
  */
-
 import type { Components } from './components.js'
-import { type Context, earliest } from './context/context.js'
+import { type Context, earliest, type ReadonlyContext } from './context/context.js'
 import { followShutdown } from './convergence/cluster-shutdown.js'
 import { ackTimeoutMs } from './convergence/epoch-acks.js'
 import { notePeak } from './merge/cluster-merge.js'
 import type { MemberEntry } from './model/model.js'
-import { ALL_INPUTS, MEMBERS, PRESENCES, RuleInputs, SUSPICIONS, VERDICTS } from './rule-inputs.js'
 import { checkInvariants, InvariantViolation } from './state/invariants.js'
 
 /** Limit on the rounds in one step. More would mean that the rules trigger each other forever. */
@@ -243,5 +241,49 @@ export class Rules {
     if (this.seedsUntilMs === undefined || context.nowMs < this.seedsUntilMs) return
     this.seedsUntilMs = undefined
     this.components.joining.releaseLinks()
+  }
+}
+
+/** Member entries, and anything else that decides which members vote. */
+const MEMBERS = 1
+/** Suspicions and roll call answers. */
+const SUSPICIONS = 2
+const VERDICTS = 4
+/** Epochs, acks and the other fields of presences. */
+const PRESENCES = 8
+const ALL_INPUTS = MEMBERS | SUSPICIONS | VERDICTS | PRESENCES
+
+/**
+ * Finds out which inputs of the rules have changed, so that `Rules` can skip the stages that read none of
+ * them. Metadata and broadcasts are not inputs of any rule: they are only published.
+ */
+class RuleInputs {
+  private members = -1
+  private suspicions = -1
+  private presences = -1
+  private status: unknown
+
+  constructor(private readonly context: ReadonlyContext) {}
+
+  /** Returns the parts of the replicated state that have changed since the last call. */
+  takeStateChanges(): number {
+    const { state, voters } = this.context
+    const suspicions = state.rowsVersion + state.rollCallVersion
+    const changed =
+      (voters.version === this.members ? 0 : MEMBERS) |
+      (suspicions === this.suspicions ? 0 : SUSPICIONS) |
+      (state.presencesVersion === this.presences ? 0 : PRESENCES)
+    this.members = voters.version
+    this.suspicions = suspicions
+    this.presences = state.presencesVersion
+    return changed
+  }
+
+  /** Returns `VERDICTS` if a verdict has changed since the last call. */
+  takeVerdictChanges(): number {
+    const { status } = this.context.verdicts
+    const changed = status === this.status ? 0 : VERDICTS
+    this.status = status
+    return changed
   }
 }

@@ -124,7 +124,7 @@ export const NET_LIMITS = {
   holdMs: 1,
   /** Idle time before TCP keepalive probes on a lane. A dead lane closes about 10 s later. */
   laneKeepAliveMs: 20_000,
-  /** See `background-connects.ts`: how long connects may keep a process alive without a gap, and that gap. */
+  /** See `connector.ts`: how long connects may keep a process alive without a gap, and that gap. */
   backgroundConnectsMs: 5000,
   backgroundGapMs: 10,
   /** How long a queued TLS dial counts towards `tlsStartsMax` while it connects again. */

@@ -11,8 +11,7 @@ import {
   manual,
 } from '../../src/node/index.js'
 import type { TestNodeOptions } from '../../src/node/subpaths/testing.js'
-import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
-import { exitProcess } from '../../src/node/test-cluster/test-process.js'
+import { exitProcess, ProcessClock } from '../../src/node/test-cluster/test-process.js'
 import { START_DATE_MS, testCluster } from '../support/test-cluster.js'
 import { virtualLease } from '../support/virtual-lease.js'
 import { Disk } from './disk.js'

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { fileNameOf, memoryOf } from '../../src/cli/agent-memory.js'
+import { fileNameOf, memoryOf } from '../../src/cli/agent.js'
 import { folderForTest } from '../support/folders.js'
 import { reservePorts } from '../support/ports.js'
 import { environment, SkeinProcess } from './process.js'

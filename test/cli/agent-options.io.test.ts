@@ -2,11 +2,10 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeAll, describe, expect, it } from 'vitest'
 import { type AgentFlags, agentCommand } from '../../src/cli/agent-command.js'
-import { whole } from '../../src/cli/whole.js'
+import { whole } from '../../src/cli/flag-parser.js'
 import { resolveOptions } from '../../src/cluster/options/resolve.js'
 import { misplacedFlag } from '../../src/node/settings/downing.js'
-import { managementFault } from '../../src/node/settings/management.js'
-import { joinOptions } from '../../src/node/settings/settings.js'
+import { joinOptions, managementFault } from '../../src/node/settings/settings.js'
 import { folderForFile } from '../support/folders.js'
 
 const BASE: AgentFlags = { cluster: 'orders', listen: '127.0.0.1:7355', transport: 'net', json: false }

@@ -4,8 +4,7 @@ import type { DemoAgent, Stamped } from '../../src/lab/commands/demo/demo-agent.
 import { memberLines, memberRows } from '../../src/lab/commands/demo/member-table.js'
 import { emitted, isAbout } from '../../src/lab/commands/demo/observed.js'
 import { jsonReporter, type Summary } from '../../src/lab/commands/demo/report.js'
-import { summaryLines } from '../../src/lab/commands/demo/summary-table.js'
-import { type Screen, Timeline } from '../../src/lab/commands/demo/timeline.js'
+import { type Screen, summaryLines, Timeline } from '../../src/lab/commands/demo/timeline.js'
 import type { ClusterState, Member, RowStatus } from '../../src/membership/model/model.js'
 import { aMember, aState } from '../support/members.js'
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { makeUid } from '../../src/base/address.js'
-import { changeLines } from '../../src/cli/operate/members-changes.js'
+import { changeLines } from '../../src/cli/operate/members-command.js'
 import { membersLines, type TableSpace } from '../../src/cli/operate/members-table.js'
 import { membersView } from '../../src/cli/operate/members-view.js'
 import type { ClusterState, Member } from '../../src/membership/model/model.js'

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { recordCommand } from '../../src/lab/commands/accuracy/record-command.js'
+import { recordCommand } from '../../src/lab/commands/accuracy/accuracy-command.js'
 import { folderForTest } from '../support/folders.js'
 
 it('rejects a duration that would overflow the timer', async () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { checkMemory, memoryMiBFor } from '../../src/lab/commands/simulate/scale/memory.js'
+import { checkMemory, memoryMiBFor } from '../../src/lab/commands/simulate/scale/scale.js'
 import { SkeinProcess } from './process.js'
 
 test('many nodes start at once, some are killed, and all agree both times', async () => {

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import type { ShellEvent, StreamItem } from '../../src/cluster/events/events.js'
-import { EventStream } from '../../src/cluster/events/stream.js'
+import { EventStream } from '../../src/cluster/events/hub.js'
 
 function paused(gapMs: number): ShellEvent {
   return { type: 'selfPaused', gapMs }

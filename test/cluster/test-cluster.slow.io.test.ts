@@ -6,7 +6,7 @@ import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import { MESSAGING_LIMITS } from '../../src/messaging/limits.js'
 import { type Cluster, manual, text } from '../../src/node/index.js'
 import { type TestCluster, testCluster } from '../../src/node/subpaths/testing.js'
-import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
+import { ProcessClock } from '../../src/node/test-cluster/test-process.js'
 
 const idsOf = (node: Cluster) => node.state.members.map(({ nodeId, status }) => `${nodeId} ${status}`).sort()
 const unreachableOf = (node: Cluster) => node.state.unreachable.length

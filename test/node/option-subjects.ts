@@ -2,7 +2,7 @@
 import { connectWithEnvironment } from '../../src/node/client/connect-cluster.js'
 import { startTransport } from '../../src/node/create-transport.js'
 import type * as skein from '../../src/node/index.js'
-import { ProcessClock } from '../../src/node/test-cluster/process-clock.js'
+import { ProcessClock } from '../../src/node/test-cluster/test-process.js'
 import { sourcesOn, testCluster } from '../support/test-cluster.js'
 import type { Subjects } from './option-calls.js'
 

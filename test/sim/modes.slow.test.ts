@@ -5,7 +5,7 @@ import { SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { SimulatedMember } from '../../src/lab/sim/services/member.js'
 import { Context } from '../../src/membership/context/context.js'
-import { BroadcastQueue } from '../../src/services/directory/broadcast-queue.js'
+import { BroadcastQueue } from '../../src/services/directory/replica.js'
 
 const runOf = (plan: object) => new Run(readPlan(JSON.stringify({ seed: 1, ...plan })))
 

@@ -1,7 +1,7 @@
 /** The one timer of the `net` transport. */
 
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
-import { LoopTimer } from '../../src/transport/net/loop-timer.js'
+import { LoopTimer } from '../../src/transport/net/net-transport.js'
 
 describe('the timer of the loop', () => {
   let due: number[]

@@ -1,7 +1,7 @@
 /** The buffer for split frames, and the classification of socket errors. */
 
 import { describe, expect, it } from 'vitest'
-import { HeldBytes } from '../../src/transport/net/held-bytes.js'
+import { HeldBytes } from '../../src/transport/net/net-lane-socket.js'
 import { dialFailure, isReset } from '../../src/transport/net/socket-errors.js'
 
 describe('buffered bytes', () => {

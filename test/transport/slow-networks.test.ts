@@ -1,6 +1,6 @@
 /** The adaptive connect timeout, and the resolver of the `net` transport. */
 import { describe, expect, it } from 'vitest'
-import { DialTimeouts } from '../../src/transport/control/dial-timeouts.js'
+import { DialTimeouts } from '../../src/transport/control/plane-context.js'
 import { TRANSPORT_LIMITS } from '../../src/transport/limits.js'
 import { Resolver } from '../../src/transport/net/resolver.js'
 import { PEER_ADDRESS, PlaneRig } from './plane-rig.js'

@@ -2,8 +2,7 @@
 // it finds a known one. Each pair replays every case of the quick benchmark, once per seed.
 
 import { createRandom } from '../../../dist/base/time/random.js'
-import { linksOf } from '../../../dist/lab/accuracy/replay/engine.js'
-import { withEqualTimes } from '../../../dist/lab/accuracy/replay/equal-times.js'
+import { linksOf, withEqualTimes } from '../../../dist/lab/accuracy/replay/engine.js'
 import { prepareTrace } from '../../../dist/lab/accuracy/replay/prepared-trace.js'
 import { REPLAY_SCENARIOS } from '../../../dist/lab/accuracy/replay/scenarios.js'
 import { sweep } from '../../../dist/lab/accuracy/replay/sweep.js'

@@ -1,9 +1,11 @@
 /** `skein decide`: a dry run of the downing strategies. */
 import { Command } from 'commander'
-import { BadText, readJsonText } from '../../base/options/text-file.js'
+import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { BadText, parseJson, readJsonText } from '../../base/options/text-file.js'
 import { EXIT, exitHelp } from '../exit.js'
 import { printFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
+import { type ConnectFlags, connectAgent } from '../operate/connect.js'
 import {
   addAgentFlag,
   addUrlFlags,
@@ -13,8 +15,10 @@ import {
 import { exitCodeOf } from '../operate/operator-error.js'
 import { Output } from '../output.js'
 import { stdoutFlushed, stdoutSink } from '../stdout.js'
-import { type DecideLine, decideFile } from './decide-file.js'
-import { decideLive } from './decide-live.js'
+import { type Answer, decisionName } from './answer.js'
+import { decideMoment } from './moment.js'
+import { fields, id, list, readMoment, typoCheck } from './situation.js'
+import { playTimeline } from './timeline.js'
 
 interface DecideFlags extends OperatorFlags {
   readonly vectors?: string
@@ -79,4 +83,108 @@ function sentence(line: DecideLine): string {
   const at = evidence['t'] === undefined ? '' : ` at ${evidence['t']} ms`
   const whom = down.length === 0 ? 'no member is downed' : `down ${down.join(', ')}`
   return `${line.id}${at}: ${decision ?? 'no decision'}: ${whom} (${evidence['why']})`
+}
+
+// Evaluates each situation in a file. An invalid situation does not affect the others.
+
+export type DecideLine = { readonly id: string } & (
+  | Answer
+  /** The path of the invalid value, and what was expected. */
+  | { readonly error: string }
+)
+
+type Decider = (source: Readonly<Record<string, unknown>>, path: string) => Iterable<Answer>
+
+/**
+ * Yields a line per vector (one node's view at one moment), and per timeline tick that downs a member. Throws
+ * `BadText` for an invalid file.
+ */
+export function decideFile(content: string): Generator<DecideLine> {
+  const { vectors, timelines } = readFile(content)
+  return decideEach({ vectors, timelines })
+}
+
+const DECIDERS: Readonly<Record<'vectors' | 'timelines', Decider>> = {
+  vectors: (source, path) => [decideMoment(readMoment(source, path))],
+  timelines: playTimeline,
+}
+
+function* decideEach(groups: Readonly<Record<keyof typeof DECIDERS, Iterable<unknown>>>) {
+  for (const group of ['vectors', 'timelines'] as const) {
+    let index = 0
+    for (const value of groups[group]) {
+      yield* decideOne(value, `${group}[${index++}]`, DECIDERS[group])
+    }
+  }
+}
+
+function* decideOne(value: unknown, path: string, decider: Decider): Generator<DecideLine> {
+  let name = path
+  try {
+    const source = fields(value, path)
+    name = id(source['id'], `${path}.id`)
+    for (const answer of decider(source, path)) yield { id: name, ...answer }
+  } catch (error) {
+    if (error instanceof InvalidOptionError) yield { id: name, error: faultText(error) }
+    else throw error
+  }
+}
+
+const rejectMisspelledKeys = typoCheck({ vectors: true, timelines: true })
+
+function readFile(content: string): Record<keyof typeof DECIDERS, Iterable<unknown>> {
+  const parsed = parseJson(content)
+  const anyList = list((item) => item)
+  try {
+    const { vectors, timelines } = fields(parsed, 'the file')
+    rejectMisspelledKeys(parsed)
+    if (vectors === undefined && timelines === undefined)
+      throw new BadText('it has neither "vectors" nor "timelines"')
+    return {
+      vectors: vectors === undefined ? [] : anyList(vectors, 'vectors'),
+      timelines: timelines === undefined ? [] : anyList(timelines, 'timelines'),
+    }
+  } catch (error) {
+    throw error instanceof InvalidOptionError ? new BadText(faultText(error)) : error
+  }
+}
+
+function faultText({ path, value, expectation }: InvalidOptionError): string {
+  const shown = value === undefined ? 'missing' : JSON.stringify(value)
+  return `${path} is ${shown.length > 80 ? `${shown.slice(0, 80)}...` : shown}: expected ${expectation}`
+}
+
+// Asks an agent what each downing strategy would do about what it sees now.
+
+/** Has the same format as a result for a file. `id` is the strategy's name. */
+type LiveLine = { readonly id: string } & Answer & {
+    /** True for the configured strategy. */
+    readonly inForce: boolean
+    readonly settings: Readonly<Record<string, string | number | boolean>>
+  }
+
+interface LiveDecisions {
+  /** What the configured strategy is waiting for. */
+  readonly now: string
+  /** False if no member is unreachable, so that there is nothing to decide. */
+  readonly isDue: boolean
+  /** The configured strategy comes first. */
+  readonly lines: readonly LiveLine[]
+}
+
+/** Rejects with `OperatorError`. */
+async function decideLive(flags: ConnectFlags): Promise<LiveDecisions> {
+  const client = await connectAgent(flags)
+  const { explanation } = await client.ask({ cmd: 'explain' })
+  const { decisions } = await client.ask({ cmd: 'decide' })
+  const { why, undecided } = explanation!.downing
+  const lines = decisions!.map(({ strategy, settings, ...decided }, i) => ({
+    id: strategy,
+    decision: decisionName(decided),
+    down: decided.down.map((m) => m.nodeId),
+    evidence: decided.evidence,
+    inForce: i === 0,
+    settings,
+  }))
+  return { now: why, isDue: undecided.length > 0, lines }
 }

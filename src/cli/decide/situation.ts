@@ -2,10 +2,10 @@
  * Parses the input of `skein decide`: vectors, each one node's view of a partition, and the setup of
  * timelines. A member's short id serves as its nodeId and uid, so results use the names from the file.
  */
-
 import { type Address, compareAddress, formatAddress, type Uid } from '../../base/address.js'
 import { address, type Check, flag, integer, text } from '../../base/options/checks.js'
-import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { InvalidOptionError, unknownOption } from '../../base/options/invalid-option.js'
+import { intendedName } from '../../base/options/nearest.js'
 import { DOWNING_NAMES, strategyOf } from '../../membership/downing/by-name.js'
 import type {
   DowningStrategy,
@@ -14,7 +14,18 @@ import type {
 } from '../../membership/model/downing-strategy.js'
 import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { type MemberStatus, ROW_STATUSES } from '../../membership/model/model.js'
-import { typoCheck } from './typo-check.js'
+
+/** Creates a check that refuses misspelled keys. Other keys pass, because a file of test vectors has its own. */
+export function typoCheck(names: Readonly<Record<string, true>>): (source: unknown, prefix?: string) => void {
+  const known = Object.keys(names)
+  return (source, prefix = '') => {
+    const fields: Record<string, unknown> = Object(source)
+    for (const [key, value] of Object.entries(fields)) {
+      const meant = known.includes(key) ? undefined : intendedName(key, known)
+      if (meant !== undefined && fields[meant] === undefined) throw unknownOption(prefix, key, value, meant)
+    }
+  }
+}
 
 /** A member as the file describes it. Its reachability is derived later. */
 export type SituationMember = Omit<ObservedMember, 'reachable'> & {

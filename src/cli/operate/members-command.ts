@@ -6,9 +6,8 @@ import { isLive, painter, wantsColours } from '../style.js'
 import { watchLive } from '../watch/live.js'
 import type { AgentClient } from './agent-client.js'
 import { connectAgent, disconnectedError, views } from './connect.js'
-import { changeLines } from './members-changes.js'
 import { membersLines, type TableSpace } from './members-table.js'
-import { type MembersView, membersView } from './members-view.js'
+import { type MemberRow, type MembersView, membersView } from './members-view.js'
 import { type OperatorFlags, operatorCommand } from './operator-command.js'
 
 interface MembersFlags extends OperatorFlags {
@@ -69,4 +68,29 @@ async function watchChanges(client: AgentClient, print: Print): Promise<void> {
     shown = view
   })
   print(`${timeOfDay(wallClockMs())} the agent has stopped: ${closed.reason}`)
+}
+
+/** Describes the differences between two views, one per line, for `members --watch` in a pipe. */
+export function changeLines(before: MembersView, after: MembersView): string[] {
+  const known = new Map(before.members.map((m) => [m.uid, m]))
+  const lines = after.members.flatMap((m) => memberChanges(known.get(m.uid), m))
+  const remainingUids = new Set(after.members.map((m) => m.uid))
+  const gone = before.members.filter((m) => !remainingUids.has(m.uid)).map((m) => `${nameOf(m)}: removed`)
+  const [oldLeader, newLeader] = [before, after].map(leaderOf)
+  return [...gone, ...lines, ...(oldLeader === newLeader ? [] : [`leader: ${oldLeader} -> ${newLeader}`])]
+}
+
+function memberChanges(before: MemberRow | undefined, after: MemberRow): string[] {
+  if (before === undefined) return [`${nameOf(after)}: new, ${after.status}, ${after.reachability}`]
+  const changes = (['status', 'reachability'] as const).filter((field) => before[field] !== after[field])
+  return changes.map((field) => `${nameOf(after)}: ${before[field]} -> ${after[field]}`)
+}
+
+function leaderOf({ members }: MembersView): string {
+  const leader = members.find((m) => m.leader)
+  return leader === undefined ? 'none' : nameOf(leader)
+}
+
+function nameOf({ nodeId, address }: MemberRow): string {
+  return nodeId === address ? address : `${nodeId} (${address})`
 }

@@ -1,8 +1,8 @@
 /** The flags and error handling shared by commands that operate on a running cluster. */
 import { Command, Option } from 'commander'
 import { exitHelp } from '../exit.js'
+import { secretsIn } from '../flag-parser.js'
 import { linePrinter } from '../line-printer.js'
-import { secretsIn } from '../secret-file.js'
 import type { ConnectFlags } from './connect.js'
 import { exitCodeOf } from './operator-error.js'
 

@@ -1,16 +1,16 @@
 /** Runs the full-screen view of `skein watch` until the user quits or the node stops. */
+
+import { emitKeypressEvents, type Key as Pressed } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { WatchedEvents } from '../../operate/control-socket/protocol.js'
 import { wallClockMs } from '../agent-lines.js'
 import { ENDING_SIGNALS, EXIT } from '../exit.js'
 import type { AgentClient } from '../operate/agent-client.js'
 import { disconnectedError } from '../operate/connect.js'
-import { LiveScreen } from '../operate/live-screen.js'
 import { membersLines } from '../operate/members-table.js'
 import { membersView } from '../operate/members-view.js'
 import { painter, wantsColours } from '../style.js'
 import { type EventLine, receivedText } from './event-lines.js'
-import { Keyboard } from './keyboard.js'
 import { pageLines, type Seen } from './page.js'
 import { arranged, DEFAULT_SETTINGS, type Key, press } from './view-settings.js'
 
@@ -165,5 +165,71 @@ class LivePage {
   #restoreTerminal(): void {
     this.#keyboard.close()
     this.#screen.close()
+  }
+}
+
+/** Reads single key presses in raw mode, and restores the terminal mode on close. */
+class Keyboard {
+  readonly #stream: NodeJS.ReadStream
+  readonly #listener: (text: string | undefined, key: Pressed) => void
+
+  /** `interrupt` handles Ctrl-C and `sleep` Ctrl-Z, which raise no signals in raw mode. */
+  constructor(stream: NodeJS.ReadStream, on: { key(key: Key): void; interrupt(): void; sleep(): void }) {
+    this.#stream = stream
+    this.#listener = (text = '', { name, ctrl }) => {
+      if (ctrl === true && name === 'c') on.interrupt()
+      else if (ctrl === true && name === 'z') on.sleep()
+      else if (ctrl !== true) on.key({ name, text })
+    }
+  }
+
+  /** Does nothing unless the stream is a terminal. */
+  open(): void {
+    if (!this.#stream.isTTY) return
+    emitKeypressEvents(this.#stream)
+    this.#stream.on('keypress', this.#listener).setRawMode(true).resume()
+  }
+
+  close(): void {
+    if (!this.#stream.isTTY) return
+    this.#stream.off('keypress', this.#listener).setRawMode(false).pause()
+  }
+}
+
+/** Switches to the alternate screen, hides the cursor and disables line wrapping. */
+const ENTER = '\x1b[?1049h\x1b[?25l\x1b[?7l'
+const LEAVE = '\x1b[?7h\x1b[?25h\x1b[?1049l'
+const HOME = '\x1b[H'
+const CLEAR_LINE = '\x1b[K'
+const CLEAR_BELOW = '\x1b[J'
+
+/** Draws a full-screen page, and restores the terminal afterwards. */
+class LiveScreen {
+  readonly #stream: NodeJS.WriteStream
+  /** Restores the terminal when the process exits, unless a signal kills it. */
+  readonly #onExit = () => this.#stream.write(LEAVE)
+  #entered = false
+
+  constructor(stream: NodeJS.WriteStream) {
+    this.#stream = stream
+  }
+
+  /** The lines must fit the terminal. Skips the frame under backpressure. */
+  draw(lines: readonly string[]): void {
+    if (this.#stream.writableNeedDrain) return
+    if (!this.#entered) {
+      this.#entered = true
+      process.on('exit', this.#onExit)
+      this.#stream.write(ENTER)
+    }
+    // One write, so that no half-drawn page is seen; no line feed after the last line, which would scroll.
+    this.#stream.write(HOME + lines.map((line) => line + CLEAR_LINE).join('\r\n') + CLEAR_BELOW)
+  }
+
+  close(): void {
+    if (!this.#entered) return
+    this.#entered = false
+    process.off('exit', this.#onExit)
+    this.#stream.write(LEAVE)
   }
 }

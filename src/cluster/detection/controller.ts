@@ -5,12 +5,11 @@ import type { ClusterEvent } from '../../membership/model/model.js'
 import { type DetectionSetting, STRETCH_MAX } from '../../transport/detectors/quality/configurator.js'
 import type { HeartbeatOptions, PeerStatus, Transport } from '../../transport/transport.js'
 import type { ShellEvent } from '../events/events.js'
-import { beatBytes } from './cost.js'
 import { DelayHistory } from './delay-history.js'
 import { FalsePositiveCounter } from './false-positives.js'
 import { type DetectionReport, linksSeen, membersSeen, peerQuality, shadowQuality } from './report.js'
 import { detectionText } from './report-text.js'
-import { pauseOf, type ResolvedDetection, silenceOf } from './targets.js'
+import { beatBytes, pauseOf, type ResolvedDetection, silenceOf } from './targets.js'
 import { DetectionTuner } from './tuner.js'
 
 const RETUNE_INTERVAL_MS = 10_000

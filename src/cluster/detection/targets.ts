@@ -1,5 +1,4 @@
 /** Validates the `detection` option, and derives the initial heartbeat settings from its targets. */
-
 import { integer, real } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import type { Reader } from '../../base/options/reader.js'
@@ -20,7 +19,8 @@ import {
 } from '../../transport/detectors/quality/configurator.js'
 import type { VerdictPolicy } from '../../transport/detectors/quality/verdict.js'
 import type { HeartbeatOptions } from '../../transport/transport.js'
-import { beatBytes } from './cost.js'
+import { FRAME_OVERHEAD_BYTES } from '../../wire/frame.js'
+import { Heartbeat } from '../../wire/generated/heartbeat.js'
 import { DetectionInfeasibleError } from './infeasible.js'
 
 export const DETECTION_DEFAULTS: DetectionTargets = {
@@ -158,4 +158,15 @@ export function pauseOf(
 export function silenceOf(heartbeat: HeartbeatOptions): number {
   const { intervalMs, acceptablePauseMs, phiThreshold, minStdDeviationMs } = heartbeat
   return Math.round(intervalMs + acceptablePauseMs + phiAkkaInverse(phiThreshold) * minStdDeviationMs)
+}
+
+// Estimates the bytes that one heartbeat costs: the frame, its IPv4 and TCP headers (with timestamps), the
+// TCP acknowledgement and its share of the echoes. It ignores the link layer and piggybacking.
+
+const TCP_IP_BYTES = 20 + 20 + 12
+
+/** An echo has the same size as a heartbeat. */
+export function beatBytes(echoEvery: number): number {
+  const segment = FRAME_OVERHEAD_BYTES + Heartbeat.sizeOf() + TCP_IP_BYTES
+  return (segment + TCP_IP_BYTES) * (1 + 1 / echoEvery)
 }

@@ -2,13 +2,13 @@
  * Runs the incarnations of one node, one at a time. When one ends, it starts the next or closes the node, as
  * `node-lifecycle.ts` decides.
  */
-
 import type { Address, Uid, UniqueAddress } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import { needsAction } from '../../base/options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { Deferred } from '../../base/time/deferred.js'
-import type { ClusterEvent, ClusterState, DiscoveredNode } from '../../membership/model/model.js'
+import { memoized } from '../../membership/model/memoized.js'
+import type { ClusterEvent, ClusterState, DiscoveredNode, Member } from '../../membership/model/model.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import type { TlsOptions, Transport } from '../../transport/transport.js'
 import type { DeathWatches } from '../death-watches.js'
@@ -33,7 +33,6 @@ import {
 } from './incarnation.js'
 import { attemptText, joinAborted } from './join-failure.js'
 import { NodeLifecycle } from './node-lifecycle.js'
-import { stateCopier } from './private-state.js'
 import type { Rejoin } from './rejoin-policy.js'
 
 /** The dependencies of a node. Tests supply their own clock, machine or codec. */
@@ -368,4 +367,18 @@ export class Supervisor {
     const why = detail === '' ? reason : `${reason}, ${detail}`
     return new SkeinError('ERR_SKEIN_CLOSED', `node ${this.#nodeId} is closed (${why}); nothing changed`)
   }
+}
+
+// The nodes of one process share their member lists. A program may sort a list in place, so it gets copies, and
+// only skein's own code reads the shared ones.
+
+/** Returns the copier of one node. A copy keeps its identity for as long as its original does. */
+function stateCopier(): (shared: ClusterState) => ClusterState {
+  const copyOf = memoized((members: readonly Member[]) => members.slice())
+  return memoized((shared) => ({
+    ...shared,
+    members: copyOf(shared.members),
+    unreachable: copyOf(shared.unreachable),
+    stalled: copyOf(shared.stalled),
+  }))
 }

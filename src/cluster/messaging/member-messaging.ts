@@ -3,7 +3,6 @@
  * `requestAll` and routers, and ends associations with removed members. As a `Reach`, it tells routers and
  * services which members are behind a relay or a stalled connection.
  */
-
 import type { Uid } from '../../base/address.js'
 import { isSkeinError, type SkeinError } from '../../base/errors.js'
 import type { Logger } from '../../base/options/types.js'
@@ -37,7 +36,6 @@ import { holdSend } from '../../messaging/turns/turn-calls.js'
 import { silent } from '../../transport/network-options.js'
 import type { CallReport } from '../diagnostics/call-report.js'
 import type { SendToAllOptions } from '../options/method-options.js'
-import { membersFor, stateIn } from './data-center-view.js'
 import { findMember, type NodeReference, nameOf } from './member-lookup.js'
 
 /** The events that can change which members a router may choose. */
@@ -294,4 +292,27 @@ export class MemberMessaging implements Reach {
 function reasonOf({ code }: SkeinError): DeadLetterReason {
   if (code === 'ERR_SKEIN_QUARANTINED') return 'quarantined'
   return code === 'ERR_SKEIN_CLOSED' ? 'closed' : 'outboxFull'
+}
+
+// Looks up the members of other data centres, for messaging.
+
+/** Returns a memoized view of the state in which `members` are those of `dataCenter`. */
+function stateIn(dataCenter: string, state: () => ClusterState): () => ClusterState {
+  let last: { readonly of: ClusterState; readonly seen: ClusterState } | undefined
+  return () => {
+    const of = state()
+    if (of.self.dataCenter === dataCenter) return of
+    if (last?.of !== of) {
+      const members = of.dataCenters?.find(({ name }) => name === dataCenter)?.members ?? []
+      last = { of, seen: { ...of, members } }
+    }
+    return last.seen
+  }
+}
+
+/** Returns the members to search for `name`. A local node ID wins, because data centres may reuse IDs. */
+function membersFor(name: string, { members, dataCenters = [] }: ClusterState): readonly Member[] {
+  if (dataCenters.length === 0 || members.length === 0 || members.some(({ nodeId }) => nodeId === name))
+    return members
+  return [...members, ...dataCenters.flatMap((center) => center.members)]
 }

@@ -2,7 +2,7 @@
  * Schedules discovery lookups and probes of contact points, without I/O. If a contact point names members,
  * the node joins through them (F1 in docs/internals/rules.md). Otherwise the coordinator passes addresses and
  * preconditions to the membership machine, which decides on founding as it does with seeds
- * (`core/founding/founding.ts`).
+ * (`membership/founding/founding.ts`).
  */
 import {
   type Address,

@@ -27,7 +27,7 @@ export interface AccuracyResult {
   readonly level: Level
   /** False positives (suspicions of live peers) per node and day. In a replay, per link and day. */
   readonly mistakesPerNodeDay: number
-  /** The 95% upper bound of the rate. See `replay/confidence.ts`. */
+  /** The 95% upper bound of the rate. See `figures.ts`. */
   readonly mistakesUpper95: number
   readonly tdP50Ms: number
   readonly tdP99Ms: number
@@ -69,7 +69,7 @@ export interface AccuracyResult {
   readonly tdMeanMsByRun?: readonly number[]
   /**
    * False positives in consecutive parts of the trace, with this setting slowed to a common mean detection
-   * time. The key is that time in heartbeat intervals. See `replay/equal-times.ts`.
+   * time. The key is that time in heartbeat intervals. See `replay/engine.ts`.
    */
   readonly mistakesAtEqualTime?: Readonly<Record<string, readonly number[]>>
   /** This is the detector's default setting. */

@@ -21,8 +21,7 @@ import { Observer, SAMPLE_INTERVAL_MS } from './observer.js'
 import { describeSetup, importSkein } from './setup/node-options.js'
 import { needsServices } from './setup/node-setup.js'
 import { loadUserModules } from './setup/program.js'
-import { noteEvent } from './work/event-notes.js'
-import { Journal } from './work/journal.js'
+import { Journal, noteEvent } from './work/journal.js'
 import { setTestClock, testClockMs } from './work/test-clock.js'
 
 /** A process with fewer nodes samples less often, so that sampling does not dominate its cost. */

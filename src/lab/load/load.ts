@@ -7,20 +7,28 @@ import { add, churn, leave, quiet, rollingRestart, start, traffic } from './chan
 import { DEADLINE_GRACE_MS, LoadTimeout } from './deadline.js'
 import { ClusterTime, type Dilation, type Elapsed } from './dilation/cluster-time.js'
 import { startPacing } from './dilation/pacer.js'
+import { heaviestOf } from './dilation/saturation.js'
 import { expectedMs, plannedMs, remainingMs } from './durations.js'
 import { crash, flap, loss, partition, pause } from './faults.js'
 import type { Pulse } from './host-protocol.js'
-import { addedProcesses, type Layout, largestSize, layOut, SEEDS, seedsIn } from './layout.js'
+import {
+  addedProcesses,
+  type Layout,
+  largestSize,
+  layOut,
+  type ProcessPlan,
+  SEEDS,
+  seedsIn,
+} from './layout.js'
 import { type HostSpec, LoadCluster } from './load-cluster.js'
 import { LoadTest } from './load-test.js'
 import type { Environment, Machines } from './machines/environment.js'
 import { LocalProcesses } from './machines/local-processes.js'
-import { Phases } from './phases.js'
+import { withLaterPhases } from './measure.js'
 import { hogs, quota } from './pressure.js'
 import type { Consequences, LoadResult, ViewResult } from './result.js'
 import type { NamedScenario, Scenario } from './scenarios.js'
 import { hasWork, type NodeSetup, needsServices, type SetupFacts } from './setup/node-setup.js'
-import { checkRoles, nodeIndexesOf } from './targets.js'
 import type { Flow } from './work/flows.js'
 
 export interface LoadPlan {
@@ -251,4 +259,134 @@ function watchPulse(cluster: LoadCluster, { pulse }: LoadListener): NodeJS.Timeo
       // The running scenario reports the same failure.
     })
   }, PULSE_INTERVAL_MS)
+}
+
+const POLL_MS = 250
+
+/** Measures calls before, during and after a scenario. One scenario's `after` is the next one's `before`. */
+class Phases {
+  /** `restMs` is the length of `after`, or undefined if the test makes no calls. */
+  constructor(
+    private readonly test: LoadTest,
+    private readonly restMs: number | undefined,
+  ) {}
+
+  /**
+   * Runs a scenario. `during` lasts until its calls have been answered; for `form` it includes their cold
+   * start.
+   */
+  async around(
+    runScenario: () => Promise<ViewResult>,
+    { kind }: Scenario,
+  ): Promise<ViewResult & Consequences> {
+    const { test, restMs } = this
+    const { ledger, time } = test.cluster
+    const fromMs = time.nowMs()
+    const isFirst = kind === 'form'
+    const measured = await runScenario()
+    const result = kind === 'quiet' || kind === 'traffic' ? measured : { ...measured, sustained: undefined }
+    if (restMs === undefined || (isFirst && !result.line.ok)) {
+      await test.cluster.takeNotes()
+      const nowMs = time.nowMs()
+      return { ...result, ...ledger.close({ beforeMs: undefined, fromMs, toMs: nowMs, endMs: nowMs }) }
+    }
+    test.cluster.deadline.start(`measuring the calls of ${test.scenario}`, isFirst ? restMs : 0)
+    const recovery = await test.watch(async () => {
+      if (isFirst) await this.startCalls().then(() => test.sleep(restMs))
+      await this.awaitCalls(time.nowMs(), 'answered')
+    })
+    const toMs = time.nowMs()
+    test.cluster.deadline.start(`measuring the calls after ${test.scenario}`, restMs)
+    const rest = await test.watch(() => test.sleep(restMs))
+    const endMs = time.nowMs()
+    await this.awaitCalls(endMs, 'all')
+    const consequences = ledger.close({
+      beforeMs: isFirst ? undefined : fromMs - restMs,
+      fromMs,
+      toMs,
+      endMs,
+    })
+    const { cpuMsPerNodeSecond, rssKiBPerNode, bytesPerNodeSecond, fdsPerNode, loopLagP99Ms } = rest.line
+    const atRest = {
+      cpuMsPerNodeSecond,
+      rssKiBPerNode,
+      bytesPerNodeSecond,
+      fdsPerNode,
+      loopLagP99Ms,
+      traffic: rest.line.traffic,
+      busiestNode: rest.line.busiestNode,
+    }
+    const sustained = heaviestOf([result.sustained, rest.sustained])
+    return { ...withLaterPhases(result, [recovery, rest]), ...consequences, atRest, sustained }
+  }
+
+  /** Starts calls only in processes that are never killed or paused, which keeps the rate constant. */
+  private async startCalls(): Promise<void> {
+    const { cluster } = this.test
+    const nonVictims = cluster.hosts.filter(({ victimsOf }) => victimsOf === undefined)
+    const nodes = nonVictims.reduce((sum, { places }) => sum + places.length, 0)
+    await Promise.all(
+      nonVictims.map((host) => cluster.ask(host, { cmd: 'call', share: host.places.length / nodes })),
+    )
+  }
+
+  /**
+   * Waits for open calls until their timeout or the test's deadline. Drains the journals twice, because a
+   * receiver may report an arrival before the sender has reported the call.
+   */
+  private async awaitCalls(untilMs: number, which: 'answered' | 'all'): Promise<void> {
+    const { cluster } = this.test
+    const { time } = cluster
+    await cluster.takeNotes()
+    for (;;) {
+      await cluster.takeNotes()
+      if (!cluster.ledger.calls.isWaiting(untilMs, time.nowMs(), which)) return
+      if (time.nowMs() >= cluster.deadline.atMs) return
+      await cluster.sleep(POLL_MS)
+    }
+  }
+}
+
+// Gives the victim processes of a scenario such as `crash:1@worker` nodes with that role. A node's roles follow
+// from its index, so the test chooses the indexes of each process accordingly.
+
+/** The roles of each node, by index. */
+type Roles = readonly (readonly string[])[]
+
+/** Throws `ERR_SKEIN_INVALID_OPTION` if no node has the role of a scenario. */
+export function checkRoles(scenarios: readonly NamedScenario[], roles: Roles): void {
+  const known = [...new Set(roles.flat())]
+  const aimless = scenarios.find(({ scenario: { role } }) => role !== undefined && !known.includes(role))
+  if (aimless === undefined) return
+  const remedy =
+    known.length === 0
+      ? 'Set roles in the options of --program or --settings'
+      : `Choose from ${known.join(', ')}`
+  throw new SkeinError(
+    'ERR_SKEIN_INVALID_OPTION',
+    `Scenario ${aimless.name} can never happen: no node has the role ${aimless.scenario.role}. ${remedy}`,
+  )
+}
+
+/**
+ * Returns the node indexes of each process. Victims with a role take its highest indexes, and the other
+ * processes take the rest in order. Throws `ERR_SKEIN_INVALID_OPTION` if too few nodes have a role.
+ */
+export function nodeIndexesOf(
+  processes: readonly ProcessPlan[],
+  roles: Roles,
+): readonly (readonly number[])[] {
+  let free = Array.from({ length: processes.reduce((sum, { nodes }) => sum + nodes, 0) }, (_, index) => index)
+  const aimed = processes.map(({ nodes, role }) => {
+    if (role === undefined) return undefined
+    const own = free.filter((index) => roles[index]!.includes(role)).slice(-nodes)
+    if (own.length < nodes)
+      throw new SkeinError(
+        'ERR_SKEIN_INVALID_OPTION',
+        `Too few nodes have the role ${role} for the faults that target it. Faults of different sizes need different nodes. Lower their counts, or give more nodes that role`,
+      )
+    free = free.filter((index) => !own.includes(index))
+    return own
+  })
+  return processes.map(({ nodes }, i) => aimed[i] ?? free.splice(0, nodes))
 }

@@ -1,5 +1,4 @@
 /** Runs a plan under all rules: injects its faults, heals them, and requires the cluster to converge. */
-
 import { formatAddress, type Uid } from '../../base/address.js'
 import { changesLastMembers } from '../../cluster/founding/last-members.js'
 import { strategyOf } from '../../membership/downing/by-name.js'
@@ -7,7 +6,6 @@ import type { DowningStrategy } from '../../membership/model/downing-strategy.js
 import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
 import type { WorkCounters } from '../../membership/work-counts.js'
 import { Injector } from './injector.js'
-import { Operator } from './operator.js'
 import { type Fault, hasDisk, type Plan, type PlanSettings } from './plan/plan.js'
 import { LeavingIsNoFault } from './rules/departures.js'
 import { DecidesOnTruth, EndsHaveCauses, QuietBeforeDowning, ReplacesOnlyTheGone } from './rules/downing.js'
@@ -326,4 +324,31 @@ function simulationOf(plan: Plan): Simulation {
       holdExit: settings.shards > 0,
     },
   })
+}
+
+const POLL_MS = 5000
+const DOWN_AFTER_MS = 15_000
+
+/**
+ * A simulated operator for `manual()`. It polls each node, and downs the members that have been unreachable
+ * there for 15 s. It has no access to the ground truth.
+ */
+class Operator {
+  private readonly missingSince = new Map<SimNode, Map<Uid, number>>()
+
+  constructor(private readonly sim: Simulation) {}
+
+  start(): void {
+    for (const node of this.sim.running) this.poll(node)
+    this.sim.clock.schedule(POLL_MS, () => this.start())
+  }
+
+  private poll(node: SimNode): void {
+    const { nowMs } = this.sim
+    const before = this.missingSince.get(node)
+    const missing = new Map(node.state.unreachable.map(({ uid }) => [uid, before?.get(uid) ?? nowMs]))
+    this.missingSince.set(node, missing)
+    for (const [uid, sinceMs] of missing)
+      if (nowMs >= sinceMs + DOWN_AFTER_MS) this.sim.command(node, { type: 'down', uid })
+  }
 }

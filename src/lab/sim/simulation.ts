@@ -2,7 +2,6 @@
  * A deterministic cluster: the production machine, codec and driver over the memory transport, on one virtual
  * clock. The seed determines the run. By default, rules check every step of every node.
  */
-
 import { type Address, makeUid, type Uid } from '../../base/address.js'
 import type { ShellClock } from '../../base/time/clock.js'
 import { createRandom, forkRandom, type Random } from '../../base/time/random.js'
@@ -11,6 +10,7 @@ import { Driver, type MessageCodec } from '../../cluster/lifecycle/driver.js'
 import { keepMajority } from '../../membership/downing/strategies/keep-majority.js'
 import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
 import type { Input, LeaseAnswer } from '../../membership/model/machine-io.js'
+import type { Message } from '../../membership/model/messages.js'
 import type { ClusterEvent } from '../../membership/model/model.js'
 import { MACHINE_DEFAULTS, type MachineSettings } from '../../membership/model/settings.js'
 import type { WorkCounters } from '../../membership/work-counts.js'
@@ -21,11 +21,9 @@ import { nativeAvailable } from '../../transport/native/load.js'
 import type { HeartbeatOptions } from '../../transport/transport.js'
 import { decodeMessage, encodeMessage } from '../../wire/messages.js'
 import { sumWork } from '../report/work-per-node.js'
-import { AsyncRunner } from './async-runner.js'
 import { ScriptedFormation } from './formed.js'
 import { SimulatedLease, type SimulatedLeaseOptions } from './lease.js'
 import { NodeClock } from './node-clock.js'
-import { ReferenceCodec } from './reference-codec.js'
 import { EventsTellAll } from './rules/events.js'
 import { OneHolder, QuarantineHolds, RemovedStaysOut, StatusOnlyRises } from './rules/lifecycle.js'
 import type { Rule } from './rules/rule.js'
@@ -429,4 +427,71 @@ export class Simulation {
 
 function endOf(end: SimEnd): End {
   return end === 'any' ? end : end.address
+}
+
+/**
+ * Runs the virtual clock for code that uses promises. After an event that called `notePromises`, it drains
+ * the microtasks before it runs the next event.
+ */
+class AsyncRunner {
+  private needsMicrotaskDrain = false
+
+  constructor(private readonly clock: VirtualClock) {}
+
+  /** Notes that the current event may have settled a promise. */
+  notePromises(): void {
+    this.needsMicrotaskDrain = true
+  }
+
+  /** Fails the run from inside a promise, where the code under test would catch an exception. */
+  fail(error: unknown): void {
+    this.clock.schedule(0, () => {
+      throw error
+    })
+  }
+
+  async runFor(ms: number): Promise<void> {
+    await this.runUntil(() => false, ms)
+  }
+
+  /** Like `VirtualClock.runUntil`. */
+  async runUntil(predicate: () => boolean, maxMs: number): Promise<boolean> {
+    const { clock } = this
+    const untilMs = clock.nowMs() + maxMs
+    for (;;) {
+      const holds = clock.runUntil(() => this.needsMicrotaskDrain || predicate(), untilMs - clock.nowMs())
+      if (!this.needsMicrotaskDrain) return holds
+      await new Promise((resolve) => void setImmediate(resolve))
+      this.needsMicrotaskDrain = false
+    }
+  }
+}
+
+const NUMBER_BYTES = 4
+
+/**
+ * A codec that sends a number in place of each message. In very large runs, encoding would take a quarter of
+ * the time, and a copy of each entry per node most of the memory.
+ */
+class ReferenceCodec implements MessageCodec {
+  /** Messages in flight. Lost ones stay until the run ends. */
+  private readonly messages = new Map<number, Message>()
+  private last = 0
+
+  encode(message: Message): Uint8Array {
+    this.last += 1
+    this.messages.set(this.last, message)
+    const bytes = Buffer.alloc(NUMBER_BYTES)
+    bytes.writeUInt32LE(this.last)
+    return bytes
+  }
+
+  decode(bytes: Uint8Array): ReturnType<MessageCodec['decode']> {
+    const number = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.byteLength).readUInt32LE()
+    const message = this.messages.get(number)
+    this.messages.delete(number)
+    return message === undefined
+      ? { ok: false, reason: 'malformed', detail: `message ${number} has arrived before` }
+      : { ok: true, message }
+  }
 }

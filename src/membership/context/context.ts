@@ -5,19 +5,22 @@
  * - `EffectContext`: also send messages, publish events and dial.
  * - `Context`: also change shared state and terminate the node.
  */
-
-import type { Address, Uid } from '../../base/address.js'
+import { type Address, lastUidOf, startOf, type Uid } from '../../base/address.js'
+import { SlotMap } from '../collections/slot-map.js'
+import type { Slots } from '../collections/slots.js'
 import type { Effect, NextIncarnation } from '../model/machine-io.js'
 import type { Message } from '../model/messages.js'
 import type {
   ClusterEvent,
   DropReason,
+  Member,
   MemberEntry,
   MemberStatus,
+  ReportedDate,
   RowStatus,
   TerminationReason,
 } from '../model/model.js'
-import { PACE } from '../model/pacing.js'
+import { BACKLOG_MS, PACE } from '../model/pacing.js'
 import type { MachineSettings } from '../model/settings.js'
 import { sizesOf } from '../model/size-thresholds.js'
 import { Overlay } from '../overlay/overlay.js'
@@ -28,19 +31,33 @@ import type { MemberCounts } from '../state/member-counts.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
 import { ReplicatedState } from '../state/replicated-state.js'
 import { WorkCounts } from '../work-counts.js'
-import { ClusterDate } from './cluster-date.js'
 import { DialLog } from './dial-log.js'
 import { DialTargets } from './dial-targets.js'
-import { StatusTimes } from './status-times.js'
-import {
-  DETECTION_DELAY_MS_MAX,
-  DETECTION_DELAY_SHARE,
-  LAG_HALF_LIFE_MS,
-  PAUSE_NOTICED_MS,
-  SLOW_LAG_MS,
-  TURNS_PER_EVALUATION,
-} from './timing.js'
 import type { Verdicts } from './verdicts.js'
+
+// Timing constants for measuring event loop lag, and for the delays that depend on it.
+
+/** The report of a process pause is queued with the other inputs, so it follows the late step this soon. */
+const PAUSE_NOTICED_MS = BACKLOG_MS
+
+/** Half-life of the measured event loop lag. */
+const LAG_HALF_LIFE_MS = 5000
+
+/** At this event loop lag, size-dependent delays double. */
+const SLOW_LAG_MS = 500
+
+/**
+ * With many suspicions, a lagging node lets this many event loop turns pass between evaluations. Gossip
+ * advances one hop in each.
+ */
+const TURNS_PER_EVALUATION = 2
+
+/**
+ * Limits on any delay of partition detection: this fraction of the strategy's shortest timeout, and a fixed
+ * maximum.
+ */
+const DETECTION_DELAY_SHARE = 0.25
+const DETECTION_DELAY_MS_MAX = 6000
 
 const ENTERING: ReadonlySet<MemberStatus> = new Set(['joining', 'weaklyUp', 'up'])
 
@@ -351,4 +368,83 @@ export function nextAfter(nowMs: number, one: number | undefined, other?: number
   const isAhead = other !== undefined && other > nowMs
   if (one === undefined || one <= nowMs) return isAhead ? other : undefined
   return isAhead && other < one ? other : one
+}
+
+/** The latest date that a uid can encode. */
+const DATE_MAX_MS = 2 ** 42 - 1
+
+/**
+ * Passes wall-clock time from the admitting member to a joiner, encoded as a uid. Fencing tokens derive from
+ * the date, and a joiner with a slow clock may be left alone before it has seen any token. Members' uids do
+ * not help, since they give only start times.
+ */
+class ClusterDate {
+  /** The date received from the member that admitted this node. */
+  received: ReportedDate | undefined
+  private startedMs: number | undefined
+
+  start(nowMs: number): void {
+    this.startedMs ??= nowMs
+  }
+
+  /** Returns this node's current date: its start time plus the elapsed monotonic time. */
+  own(self: Uid, nowMs: number): Uid {
+    const dateMs = startOf(self) + nowMs - (this.startedMs ?? nowMs)
+    return lastUidOf(Math.min(Math.max(1, dateMs), DATE_MAX_MS))
+  }
+
+  receive(date: Uid | undefined, atMs: number): void {
+    if (date !== undefined) this.received ??= { date, atMs }
+  }
+}
+
+interface Since {
+  readonly statusSinceMs: number
+  readonly reachabilitySinceMs: number
+}
+
+/**
+ * Records when each member's status and reachability last changed, from the events that this node publishes.
+ */
+class StatusTimes {
+  private readonly members: SlotMap<Since>
+  /** The last record created. Members that change in the same step share it. */
+  private latest: Since = { statusSinceMs: 0, reachabilitySinceMs: 0 }
+
+  constructor(slots: Slots) {
+    this.members = new SlotMap(slots)
+  }
+
+  note(event: ClusterEvent, nowMs: number): void {
+    switch (event.type) {
+      case 'memberJoined':
+      case 'memberWeaklyUp':
+      case 'memberUp':
+      case 'memberLeft':
+      case 'memberExited':
+      case 'memberDowned':
+        return this.put(event.member, nowMs, this.members.get(event.member.uid)?.reachabilitySinceMs ?? nowMs)
+      case 'memberRemoved':
+        this.members.delete(event.member.uid)
+        return
+      case 'unreachable':
+      case 'reachable':
+      case 'stalled':
+      case 'recovered':
+        for (const member of event.members)
+          this.put(member, this.members.get(member.uid)?.statusSinceMs ?? nowMs, nowMs)
+    }
+  }
+
+  /** Returns zeros for a non-member. */
+  of(uid: Uid): Since {
+    return this.members.get(uid) ?? { statusSinceMs: 0, reachabilitySinceMs: 0 }
+  }
+
+  private put({ uid }: Member, statusSinceMs: number, reachabilitySinceMs: number): void {
+    const { latest } = this
+    if (latest.statusSinceMs !== statusSinceMs || latest.reachabilitySinceMs !== reachabilitySinceMs)
+      this.latest = { statusSinceMs, reachabilitySinceMs }
+    this.members.set(uid, this.latest)
+  }
 }

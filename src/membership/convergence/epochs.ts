@@ -10,9 +10,8 @@
  * The leader then acts only on the entries that the epoch covers: those it knew at the start. Later changes
  * do not reset the epoch, so a stream of joins cannot starve it.
  */
-
 import { compareAddress, type Uid } from '../../base/address.js'
-import { type Context, nextAfter } from '../context/context.js'
+import { type Context, nextAfter, type ReadonlyContext } from '../context/context.js'
 import type { Verdicts } from '../context/verdicts.js'
 import { memoized } from '../model/memoized.js'
 import type { Blocker, Digest, MemberEntry, MemberStatus, PresenceEntry } from '../model/model.js'
@@ -22,7 +21,6 @@ import { ackedEpochOf, compareEpochs, type Epoch, NO_EPOCH } from '../state/high
 import { effectiveStatus } from '../state/member-status.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 import { type EpochAcks, isOneOf } from './epoch-acks.js'
-import { hasAllLeaders } from './former-leaders.js'
 import { OUTBID_INTERVAL_MS, VIEW_MISMATCH_RETRY_MS } from './timing.js'
 
 /** An epoch that this node started as leader. */
@@ -566,4 +564,23 @@ function leadsBefore(a: MemberEntry, b: MemberEntry, { committed }: ReplicatedSt
   if (standing === 'joining' && committed.has(a.uid) !== committed.has(b.uid)) return committed.has(a.uid)
   const order = compareAddress(a.address, b.address)
   return order < 0 || (order === 0 && a.uid < b.uid)
+}
+
+// The second exception to Q2 (`docs/internals/membership-protocol.md`). It lets a side survive that loses several
+// voters just after their promotion.
+//
+// Only a leader commits voters, and some member of every quorum has acknowledged the epoch in which it did. An
+// ack by gossip brings its sender's state. So the leader of a small cluster knows every former leader. If all of
+// them take part in its step, it also knows every commitment.
+
+/** Whether every member that may have committed a voter `takesPart`, or has confirmed its exit. */
+function hasAllLeaders(context: ReadonlyContext, takesPart: (uid: Uid) => boolean): boolean {
+  const { state, voters } = context
+  // The count includes tombstones, because earlier steps of a larger cluster took their acks over the tree.
+  if (state.members.size >= state.largeFromMembers) return false
+  // A tombstone does not say whether its member has led.
+  if (state.tombstones().some(({ cause, downReason }) => cause !== 'left' || downReason !== 'none'))
+    return false
+  const hasLed = (uid: Uid) => (state.presences.get(uid)?.cut ?? 0) > 0
+  return context.currentMembers().every((m) => !hasLed(m.uid) || voters.isOver(m) || takesPart(m.uid))
 }

@@ -1,7 +1,7 @@
 /**
  * A copy of a remote data centre's member list. It is informational: no membership decision depends on it.
  *
- * `remote-center.ts` applies the deltas that a member of that centre builds (`local-members.ts`).
+ * `remote-center.ts` applies the deltas that a member of that centre builds (`data-centers.ts`).
  */
 
 import { compareAddress, type Uid } from '../../base/address.js'

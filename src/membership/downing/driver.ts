@@ -10,17 +10,16 @@
  *
  * `rules.ts` calls `observe`, which feeds the timers (`stable-after.ts`), and then `decideIfDue`.
  */
-
 import { type Address, compareAddress, type Uid } from '../../base/address.js'
-import { type Context, earliest, nextAfter } from '../context/context.js'
+import { type Context, earliest, nextAfter, type ReadonlyContext } from '../context/context.js'
 import { memberView } from '../context/member-view.js'
 import type { Verdicts } from '../context/verdicts.js'
 import type { Epochs } from '../convergence/epochs.js'
-import type { LeaseTerms, Observation } from '../model/downing-strategy.js'
+import type { LeaseTerms, Observation, ObservedMember } from '../model/downing-strategy.js'
 import type { LeaseAnswer } from '../model/machine-io.js'
 import type { MemberEntry, MemberStatus } from '../model/model.js'
 import { sparesQuorum } from '../quorum/step-rules.js'
-import { effectiveStatus, mayDecide, SILENT_LEAVER } from '../state/member-status.js'
+import { effectiveStatus, isDownable, mayDecide, SILENT_LEAVER } from '../state/member-status.js'
 import { cautionOf, type Decided, decide, decideDownAll, reverse } from './decide.js'
 import { AcquireDelay } from './lease/acquire-delay.js'
 import { LeaseHolder } from './lease/holder.js'
@@ -33,7 +32,6 @@ import { hasOnlyJoiners, isReached, quorumObservation, timedMembers } from './qu
 import { StableAfterTimer, type TimedMember } from './stable-after.js'
 import { DOWN_ALL_SKEW_MS, LEASE_RETRY_MS } from './timing.js'
 import { UnstableSide } from './unstable-side.js'
-import { decideForSide, isAllowed } from './verdict-checks.js'
 
 export class DowningDriver {
   private readonly context: Context
@@ -585,4 +583,66 @@ export class DowningDriver {
       evidence,
     })
   }
+}
+
+// Checks a strategy's decision against its quorum rule. For safety, a side with neither a quorum nor a lease
+// loses, even if `decide` says that it wins. `decideForSide` leaves `downNothing` unchanged.
+
+interface SideVerdict extends Decided {
+  /** This side loses. Each of its nodes downs itself, and no other member. */
+  readonly hasLost: boolean
+}
+
+/**
+ * Whether the decision may be applied: a lease guards it, or the members heard directly or indirectly are a
+ * quorum. Always true without a quorum rule.
+ */
+function isAllowed({ voters }: ReadonlyContext, observation: Observation, decided: Decided): boolean {
+  const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
+  return (
+    decided.lease !== undefined ||
+    voters.hasQuorum((uid) => here.has(uid) || observation.seenBy.has(uid) || uid === observation.self)
+  )
+}
+
+/**
+ * Runs the strategy for this node's side. Unreachable joiners do not count, and are added to the members to
+ * down.
+ */
+export function decideForSide(
+  context: ReadonlyContext,
+  observation: Observation,
+  unreachableJoiners: readonly MemberEntry[],
+  hasLease: boolean,
+): SideVerdict {
+  const joinersToDown = unreachableJoiners.map((m): ObservedMember => ({ ...m, reachable: false }))
+  if (observation.members.every((m) => m.reachable)) {
+    const here = new Set(observation.members.map((m) => m.uid))
+    // Q4: this is the only case in which a side with all voters has no quorum.
+    if (!context.voters.hasQuorum((uid) => here.has(uid))) {
+      const why = 'a joining member is unreachable, and a member that has stopped may have promoted it'
+      return { decision: 'downReachable', evidence: { why }, down: [], hasLost: true }
+    }
+    const evidence = { why: 'only joining members are unreachable, and they do not count towards the quorum' }
+    return { decision: 'downUnreachable', evidence, down: joinersToDown, hasLost: false }
+  }
+  const { downing } = context.settings
+  const decided = decide(downing, observation)
+  if (decided.decision === 'downNothing') return { ...decided, hasLost: false }
+  const canBeDowned = ({ uid }: ObservedMember): boolean => {
+    const status = context.state.currentMember(uid)?.status
+    return status !== undefined && (isDownable({ status }) || (downing.decidesByLease ?? false))
+  }
+  const down = [...decided.down.filter(canBeDowned), ...joinersToDown]
+  // The lease, not the count, determines which side survives.
+  if (hasLease || decided.lease !== undefined) return { ...decided, down, hasLost: false }
+  if (!isAllowed(context, observation, decided)) {
+    const here = new Set(observation.members.filter((m) => m.reachable).map((m) => m.uid))
+    const { reached, counted } = context.voters.tally((uid) => here.has(uid))
+    const why = `${reached} of ${counted} members are reachable, which is not a quorum`
+    const isWin = decided.decision === 'downUnreachable'
+    const evidence = isWin ? { ...decided.evidence, why } : decided.evidence
+    return { decision: isWin ? 'downReachable' : decided.decision, evidence, down, hasLost: true }
+  }
+  return { ...decided, down, hasLost: decided.down.some((m) => m.uid === context.self) }
 }

@@ -3,26 +3,25 @@
  * publishes `selfFenced` and later `selfConfirmed`. There are three triggers:
  * - a process pause or blocked event loop of `fenceAfterMs` or more;
  * - too long without a quorum (`minority-timer.ts`);
- * - a partition while it is leaving (`isolated-leaver.ts`).
+ * - a partition while it is leaving (`IsolatedLeaver`).
  *
  * To resume, the node needs a neighbour's answer to a question asked after the pause
- * (`gossip/membership-check.ts`), unless no other member is left. Messages queued during the pause prove
+ * (`gossip/gossip-links.ts`), unless no other member is left. Messages queued during the pause prove
  * nothing. The check is small and not gossiped, because all nodes on an overloaded host pause repeatedly.
  *
  * After a pause as long as `stableAfterMs` or the removal margin, and after the other two triggers, the
  * neighbour may have been removed too. If the strategy has a quorum rule (`isEnough`), a quorum must then
  * also answer a new roll call.
  */
-
 import { sameAddress, type Uid } from '../../base/address.js'
-import { type Context, earliest, nextAfter } from '../context/context.js'
+import { type Context, earliest, nextAfter, type ReadonlyContext } from '../context/context.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
 import type { MemberMessage } from '../input-kinds.js'
 import type { RollCall } from '../reachability/roll-call.js'
 import { openRollCall } from '../reachability/roll-call-entries.js'
-import { IsolatedLeaver } from './isolated-leaver.js'
+import { compareEpochs, type Epoch, NO_EPOCH } from '../state/high-water-marks.js'
 import { MinorityTimer } from './minority-timer.js'
-import { CLUSTER_SEARCH_MS, IDLE_STEP_MS_MAX } from './timing.js'
+import { CLUSTER_SEARCH_MS, IDLE_STEP_MS_MAX, ISOLATED_LEAVER_GRACE_MS } from './timing.js'
 
 /** The API's names for a pause (`stoodStill`), and for a missing quorum or an isolated leaver (`tooFew`). */
 type Cause = 'stoodStill' | 'tooFew'
@@ -250,5 +249,66 @@ export class SelfFence {
     return this.context
       .currentMembers()
       .some((m) => m.uid !== self && ((m.status !== 'down' && m.status !== 'exiting') || voters.counts(m)))
+  }
+}
+
+/**
+ * Detects that this node, while leaving, may have been removed without knowing it, and so must fence itself.
+ *
+ * A partition can lose its transition to `exiting`. The other side then removes it as soon as it is
+ * unreachable, without waiting for `stableAfterMs`, provided that side has a quorum and reaches all members
+ * that stay.
+ *
+ * `SelfFence` polls `overdueMs`, and suspends this node's work.
+ */
+export class IsolatedLeaver {
+  private epoch: Epoch = NO_EPOCH
+  /**
+   * Set once this node, while `leaving`, sees a new epoch of another leader. A leader moves it to `exiting`
+   * only after it has acknowledged such an epoch.
+   */
+  private mayHaveAckedEpoch = false
+  private isolatedSinceMs: number | undefined
+
+  constructor(private readonly context: ReadonlyContext) {}
+
+  /**
+   * Returns how long this node has been isolated if it must fence itself, else undefined. Call it in every
+   * round.
+   */
+  overdueMs(): number | undefined {
+    const { state, self, selfEntry, nowMs } = this.context
+    const { startedEpoch } = state.newest
+    const isLeaving = selfEntry?.status === 'leaving'
+    this.mayHaveAckedEpoch ||=
+      isLeaving && startedEpoch.leader !== self && compareEpochs(startedEpoch, this.epoch) > 0
+    this.epoch = startedEpoch
+    this.isolatedSinceMs =
+      isLeaving && this.mayHaveAckedEpoch && this.isIsolated() ? (this.isolatedSinceMs ?? nowMs) : undefined
+    return this.isolatedSinceMs !== undefined && this.nextDeadline() === undefined
+      ? nowMs - this.isolatedSinceMs
+      : undefined
+  }
+
+  nextDeadline(): number | undefined {
+    if (this.isolatedSinceMs === undefined) return undefined
+    const atMs = this.isolatedSinceMs + ISOLATED_LEAVER_GRACE_MS
+    return atMs > this.context.nowMs ? atMs : undefined
+  }
+
+  /**
+   * Whether this node reaches no member that stays (`up`), and lacks a quorum if the strategy defines one.
+   * With quorum steps, the other side may have left out the members that stay, so only the quorum matters.
+   */
+  private isIsolated(): boolean {
+    const { context } = this
+    const { isEnough, decidesByLease } = context.settings.downing
+    // With a lease strategy, the other side needs the lease, which it requests only after `stableAfterMs`.
+    if (context.verdicts.status.size === 0 || decidesByLease === true) return false
+    const members = context.currentMembers().filter(({ status }) => status === 'up' || status === 'leaving')
+    const reached = members.filter(({ uid }) => !context.isUnreachable(uid))
+    if (reached.length === members.length) return false
+    if (!context.voters.hasQuorumSteps && reached.some(({ status }) => status === 'up')) return false
+    return isEnough === undefined || !context.voters.hasQuorum((uid) => !context.isUnreachable(uid))
   }
 }

@@ -1,6 +1,6 @@
 /** Timing constants of self-fencing, grouped by their main user. */
 
-// isolated-leaver.ts
+// self-fence.ts
 
 /**
  * How long an isolated leaver waits before it fences itself. While a partition heals, the leader's gossip
@@ -8,7 +8,7 @@
  */
 export const ISOLATED_LEAVER_GRACE_MS = 2000
 
-// loop-lag.ts
+// minority-timer.ts
 
 /**
  * Cap on accumulated lag. A node is assumed to detect the first silent peer within this time, however rarely

@@ -204,7 +204,7 @@ export class Founding {
     return refusedMs < timerMs ? ['refused', refusedMs] : ['timer', timerMs]
   }
 
-  /** F2. A sole seed has no node to ask, so it listens if a cluster may be dialling it (`seed-redial.ts`). */
+  /** F2. A sole seed has no node to ask, so it listens if a cluster may be dialling it (`cluster-search.ts`). */
   private listenMs(): number {
     const { lastMembers, mayBeSought, joinTimeoutMs, seedNodeTimeoutMs } = this.context.settings
     const { dialled } = this.contacts

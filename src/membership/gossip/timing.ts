@@ -30,7 +30,7 @@ export const PEER_CHOICE_INTERVAL_MS = 100
 /** The time for a new parent to connect and sync, if no event loop lags. */
 export const PARENT_SYNC_MS = 1000
 
-// membership-check.ts
+// gossip-links.ts
 
 /**
  * Interval between rounds of a membership check. Doubles after all neighbours were asked, up to the maximum,

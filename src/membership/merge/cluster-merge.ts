@@ -17,23 +17,20 @@
  * yields, and then the lower generation. The generation rises when a cluster continues without members that may
  * also continue (`state/lineage.ts`).
  *
- * Cards cannot rank clusters that have the same lineage (`same-lineage.ts`), or that have quarantined each
+ * Cards cannot rank clusters that have the same lineage (`SameLineage`), or that have quarantined each
  * other (`mutual-removal.ts`).
  */
-
-import { type Address, formatAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import { prepareShutdown, shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { FormationTracker } from '../founding/formation-facts.js'
 import type { GossipLinks } from '../gossip/gossip-links.js'
 import { digestOf } from '../model/config-check.js'
-import type { ClusterCard, Digest, Lineage, MemberEntry, OtherCluster } from '../model/model.js'
+import type { ClusterCard, Digest, Lineage, MemberEntry, MemberKey, OtherCluster } from '../model/model.js'
 import { isSameCluster, precedes, shouldYield } from '../state/lineage.js'
 import { ClusterIdentity } from './cluster-identity.js'
 import { ClusterSearch } from './cluster-search.js'
 import { MutualRemoval } from './mutual-removal.js'
-import { memberKeys, refusalOf, refusalOfCopy } from './refusal.js'
-import { SameLineage } from './same-lineage.js'
 
 /** Cards are repeated at this interval, because either cluster may grow. */
 const CARD_INTERVAL_MS = 1000
@@ -585,4 +582,98 @@ export function notePeak({ state, self }: Context, committedCount: number): void
   if (state.yieldsTo.length > 0) return
   if (committedCount > (lineage?.peak ?? 0))
     state.lineage = { generation: 0, founder: self, ...lineage, peak: committedCount }
+}
+
+// Predicts from two cluster cards whether one cluster would refuse the members of the other. A cluster that
+// yielded to it would end instead of merging (F5 in `docs/internals/rules.md`).
+
+/** The members that a joiner cannot replace. All releases must compute the same hashes. */
+function memberKeys(context: Context): readonly MemberKey[] {
+  return context
+    .currentMembers()
+    .filter(({ uid, status }) => status !== 'down' && !context.isUnreachable(uid))
+    .map(keyOf)
+}
+
+function keyOf({ nodeId, address }: UniqueAddress): MemberKey {
+  const hash = (text: string) => digestOf([text]).low
+  return { nodeId: hash(nodeId), address: hash(formatAddress(address)) }
+}
+
+/** Safety (F5): if most voters that have `moved` here still run in the other cluster, these disks are copies. */
+function refusalOfCopy(moved: readonly UniqueAddress[], { members }: ClusterCard): string | undefined {
+  const addresses = new Map(members?.map(({ nodeId, address }) => [nodeId, address]))
+  const running = moved.map(keyOf).filter(({ nodeId, address }) => addresses.get(nodeId) === address)
+  if (running.length * 2 <= moved.length) return undefined
+  return `this cluster runs on copies of ${running.length} of its members' folders: give each deployment its own name or secret, or stop one of the two`
+}
+
+/**
+ * Why `target` would refuse most members of `yielding`, if it would. Safety: a sole member or a minority may be
+ * duplicates, which must not keep two clusters of one deployment apart.
+ */
+function refusalOf({ members: joiners = [] }: ClusterCard, target: ClusterCard): string | undefined {
+  if (joiners.length < 2) return undefined
+  if (target.isShuttingDown === true) return 'the higher-ranking cluster is shutting down, and admits no node'
+  const addresses = new Map(target.members?.map(({ nodeId, address }) => [nodeId, address]))
+  // A member at the joiner's own address is its predecessor.
+  const taken = joiners.filter(({ nodeId, address }) => (addresses.get(nodeId) ?? address) !== address)
+  if (taken.length * 2 <= joiners.length) return undefined
+  return `${taken.length} nodeIds are in use in both clusters, so a merge would end those members: give each deployment its own name or secret, or stop one of the two`
+}
+
+/** Gossip about a real joiner arrives within this time. Cards are repeated every 5 s. */
+const SEPARATE_AFTER_MS = 9000
+
+/** The younger leader waits for one more card, so that the two do not both raise their generation. */
+const YOUNGER_WAITS_MS = 5000
+
+/** The side that raises its generation first survives, so the smaller side waits for the larger one. */
+const SMALLER_WAITS_MS = 15_000
+
+/**
+ * Separates two clusters with the same lineage, as after a partition under a lease that records no removals.
+ * Each would forever treat the other's members as its own joiners. A healthy leader that keeps hearing such a
+ * peer raises its generation, so that one cluster yields. Founder and peak stay the same.
+ *
+ * A lineage is a cluster's founder, generation and peak size (`state/lineage.ts`). Peers send theirs in a
+ * *card*, which `ClusterMerge` passes here if it names this cluster but comes from a non-member.
+ */
+class SameLineage {
+  /** By unknown peer: since when it has been heard while this node could decide, and its leader's address. */
+  private readonly unknownPeers = new Map<Uid, { sinceMs: number | undefined; leader: Address | undefined }>()
+
+  constructor(private readonly context: Context) {}
+
+  /** A non-member has sent this lineage. `mayDecide`: this node is the undisputed leader. */
+  receiveCard(peer: Uid, leader: Address | undefined, mayDecide: boolean): void {
+    const { context } = this
+    const { lineage } = context.state
+    const size = context.currentMembers().length
+    const areAllUpAndReachable = context.verdicts.status.size === 0 && context.count('up') === size
+    const sinceMs =
+      mayDecide && areAllUpAndReachable ? (this.unknownPeers.get(peer)?.sinceMs ?? context.nowMs) : undefined
+    this.unknownPeers.set(peer, { sinceMs, leader })
+    if (sinceMs === undefined || lineage === undefined) return
+    const staggerMs =
+      (context.self > peer ? YOUNGER_WAITS_MS : 0) + (2 * size > lineage.peak ? 0 : SMALLER_WAITS_MS)
+    if (context.nowMs < sinceMs + SEPARATE_AFTER_MS + staggerMs) return
+    context.state.lineage = { ...lineage, generation: lineage.generation + 1 }
+    // Gossip carries the lineage only together with another change.
+    context.state.putPresence(context.state.ownPresence)
+    for (const known of this.unknownPeers.values()) known.sinceMs = undefined
+  }
+
+  /** The leaders of those peers, which need this cluster's card. */
+  leaders(): readonly Address[] {
+    const { context, unknownPeers } = this
+    if (unknownPeers.size === 0) return []
+    for (const uid of unknownPeers.keys()) if (context.state.members.has(uid)) unknownPeers.delete(uid)
+    const named = [...unknownPeers.values()].flatMap(({ leader }) => leader ?? [])
+    return named.filter((at) => !context.currentMembers().some(({ address }) => sameAddress(address, at)))
+  }
+
+  forget(peer: Uid): void {
+    this.unknownPeers.delete(peer)
+  }
 }

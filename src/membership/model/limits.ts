@@ -5,7 +5,7 @@ export const CORE_LIMITS = {
   membersMax: 12_288,
   /** Removed incarnations that are not yet pruned. */
   tombstonesMax: 16_384,
-  /** The size of one message, and its distinct strings. A welcome carries the whole state (`join/state-size.ts`). */
+  /** The size of one message, and its distinct strings. A welcome carries the whole state (`join/admission.ts`). */
   messageBytesMax: 4 * 1024 * 1024,
   messageStringsMax: 0xffff,
   rolesPerMemberMax: 32,

@@ -240,7 +240,7 @@ export interface ClusterCard {
   readonly configuration?: Digest | undefined
   /** The leader's address, or undefined if the sender is the leader. */
   readonly leader?: Address | undefined
-  /** The reachable members (`merge/refusal.ts`). */
+  /** The reachable members (`merge/cluster-merge.ts`). */
   readonly members?: readonly MemberKey[] | undefined
   /** The cluster prepares to shut down, and admits no node. */
   readonly isShuttingDown?: boolean | undefined

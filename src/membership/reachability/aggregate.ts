@@ -16,7 +16,6 @@
  * `verdict-cache.ts` calls `computeVerdicts`. A member is *confirmed* if it has answered the newest roll call
  * (a cluster-wide liveness probe), or a confirmed observer hears it (`suspicion-index.ts`).
  */
-
 import type { Uid } from '../../base/address.js'
 import type { BadStatus, Confirmed, Verdicts } from '../context/verdicts.js'
 import type { MemberEntry, RowStatus } from '../model/model.js'
@@ -26,7 +25,6 @@ import type { ZoneObservers } from '../overlay/zone-observers.js'
 import type { ReadonlyState } from '../state/readonly-state.js'
 import { type IsNewObserver, SuspicionIndex, statusOf } from './suspicion-index.js'
 import { isStall, observerOf, SuspicionTable } from './suspicion-table.js'
-import { needsRollCall } from './undetected-failures.js'
 
 const NO_UIDS: ReadonlySet<Uid> = new Set()
 const NO_SLOTS: ReadonlySet<number> = new Set()
@@ -327,4 +325,17 @@ function voteCounts(
   if (suspicion === 'unreachable' && index.suspectsSelf(observer)) return false
   const isMutual = suspicion === 'unreachable' && index.reportsUnreachable(subject, observer)
   return !(isMutual && (index.confirmed.hasSlot(subject) || mayAnswer(subject)))
+}
+
+// Decides whether a member may have failed together with all its observers. Only a roll call detects that.
+
+/** The highest expected number of such members that needs no roll call. */
+const UNDETECTED_FAILURES_MAX = 0.001
+
+/**
+ * If a fraction g of N members is missing, the expected number of such members is N * g^(K + 1), where K is
+ * `observersMax`. In a full mesh, a roll call is cheap enough for every failure.
+ */
+export function needsRollCall(members: number, missingShare: number, observersMax: number): boolean {
+  return members <= observersMax + 1 || members * missingShare ** (observersMax + 1) > UNDETECTED_FAILURES_MAX
 }

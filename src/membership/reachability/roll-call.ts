@@ -20,6 +20,7 @@ import type { Uid } from '../../base/address.js'
 import { type Context, earliest, nextAfter } from '../context/context.js'
 import type { MemberEntry } from '../model/model.js'
 import { PACE } from '../model/pacing.js'
+import { needsRollCall } from './aggregate.js'
 import { answerRollCall, openRollCall } from './roll-call-entries.js'
 import { RollCallTimeout } from './roll-call-timeout.js'
 import type { StaleObservers } from './stale-observers.js'
@@ -36,7 +37,6 @@ import {
   ROUND_TRIP_HOPS,
   UNSUSPECTED_TIMEOUT_FACTOR,
 } from './timing.js'
-import { needsRollCall } from './undetected-failures.js'
 
 interface PendingAnswer {
   readonly uid: Uid

@@ -29,7 +29,7 @@ export const FLAP_HOLD_MS_MAX = 30_000
 /** Flap damping treats a verdict as the first one after this long without any. */
 export const FLAP_VERDICT_MEMORY_MS = 2 * FLAP_HALF_LIFE_MS
 
-// late-observers.ts
+// verdict-cache.ts
 
 /** The time a new observer needs to suspect a subject that it has never heard. */
 export const OBSERVER_WARM_UP_MS = 12_000

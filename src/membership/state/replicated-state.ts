@@ -7,7 +7,6 @@
  * tombstone watermark) has passed it. The floor is a uid, and uids are ordered by start time. A non-member at
  * or below the floor was removed or is too old to join, so it stays out at no cost in memory.
  */
-
 import { type Address, NO_UID, type Uid } from '../../base/address.js'
 import { VectorDigest } from '../../base/hash.js'
 import { EntryTable } from '../collections/entry-table.js'
@@ -34,7 +33,6 @@ import { mergeLineages } from './lineage.js'
 import { type CountedMembers, countMembers } from './member-counts.js'
 import { shownStatus } from './member-status.js'
 import { RollCallAnswers } from './roll-call-answers.js'
-import { SuspicionCounts } from './suspicion-counts.js'
 import { type VectorLookup, VersionVector } from './version-vector.js'
 
 /** The fields of a member entry that a local change may set. */
@@ -584,5 +582,36 @@ export class ReplicatedState {
     if (slot !== undefined) return slot
     this.slots.allocate([uid])
     return this.slots.slotOf(uid) as number
+  }
+}
+
+/**
+ * Running totals over all observers' rows. They are maintained incrementally, because every message reads
+ * them while members are suspected.
+ *
+ * A *row* is one observer's report that a member is unreachable or stalled. `ReplicatedState` updates the
+ * totals.
+ */
+class SuspicionCounts {
+  /** The total number of rows. */
+  count = 0
+  /** For each suspected member, the number of observers that report it unreachable. */
+  readonly bySuspect = new Map<Uid, number>()
+
+  /** Updates the totals when an observer's entry is replaced. */
+  replace(before: RowsEntry | undefined, after: RowsEntry | undefined): void {
+    if (after !== undefined) this.add(after, 1)
+    if (before !== undefined) this.add(before, -1)
+  }
+
+  private add({ rows }: RowsEntry, sign: 1 | -1): void {
+    this.count += sign * rows.length
+    for (let i = 0; i < rows.length; i++) {
+      const { subject, status } = rows[i]!
+      if (status !== 'unreachable') continue
+      const observers = (this.bySuspect.get(subject) ?? 0) + sign
+      if (observers === 0) this.bySuspect.delete(subject)
+      else this.bySuspect.set(subject, observers)
+    }
   }
 }

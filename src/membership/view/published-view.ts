@@ -3,8 +3,7 @@
  * Events have a fixed order: removals, other membership changes, reachability, leaders, shutdown, links,
  * zones, convergence.
  */
-
-import type { Uid } from '../../base/address.js'
+import { compareAddress, type Uid } from '../../base/address.js'
 import { SlotMap } from '../collections/slot-map.js'
 import { type Context, earliest, type ReadonlyContext } from '../context/context.js'
 import { memberView } from '../context/member-view.js'
@@ -17,8 +16,7 @@ import { PACE } from '../model/pacing.js'
 import { DegradedLinks } from '../reachability/degraded-links.js'
 import type { Quarantine } from '../reachability/quarantine.js'
 import { ZonePartitions } from '../reachability/zone-partitions.js'
-import { membersByRole, sortedByAddress } from '../state/member-counts.js'
-import { byAddress, type MemberLists, memberListsOf } from './member-lists.js'
+import { areSame, membersByRole, sortedByAddress } from '../state/member-counts.js'
 
 /**
  * How long convergence must be blocked before `convergenceBlocked`, and the minimum interval between two such
@@ -415,4 +413,34 @@ export class PublishedView {
     this.publishedBlockers = [...blockers]
     this.context.publish({ type: 'convergenceBlocked', by: blockers })
   }
+}
+
+// The member lists of a snapshot. The nodes of a large cluster in one process share equal lists, and with them
+// everything that services derive from a list.
+
+type MemberLists = Pick<ClusterState, 'members' | 'unreachable' | 'stalled'>
+
+/** Cache size. While changes spread, the nodes of one process see a few different lists. */
+const RECENT_MAX = 16
+/** Shorter lists are cheap to build. */
+const UNSHARED_MEMBERS_MAX = 128
+
+const recent: { readonly inUidOrder: readonly Member[]; readonly lists: MemberLists }[] = []
+
+function memberListsOf(inUidOrder: readonly Member[]): MemberLists {
+  const known = recent.find((other) => areSame(other.inUidOrder, inUidOrder))
+  if (known !== undefined) return known.lists
+  const members = inUidOrder.toSorted(byAddress)
+  const lists = {
+    members,
+    unreachable: members.filter((m) => m.reachability === 'unreachable'),
+    stalled: members.filter((m) => m.reachability === 'stalled'),
+  }
+  if (members.length <= UNSHARED_MEMBERS_MAX) return lists
+  if (recent.unshift({ inUidOrder: [...inUidOrder], lists }) > RECENT_MAX) recent.pop()
+  return lists
+}
+
+function byAddress(a: Member, b: Member): number {
+  return compareAddress(a.address, b.address) || (a.uid < b.uid ? -1 : 1)
 }

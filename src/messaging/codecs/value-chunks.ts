@@ -7,8 +7,8 @@ import { isThenable, type Payload } from '../bytes.js'
 import { isUnsent, unsentResult } from '../dispatch/results.js'
 import { DONE, type LazySource, type OpenSource, SourceOnDemand } from '../dispatch/sources.js'
 import { chunkOf, VALUE_STEPS } from '../streams/value-writing.js'
-import { StepQueue } from './step-queue.js'
 import { type Framing, withinLimit } from './value-framing.js'
+import { StepQueue } from './value-reader.js'
 
 /** Whose values they are. A `lazyHandler` starts only when its first value is wanted. */
 export type Origin = 'opener' | 'handler' | 'lazyHandler'

@@ -6,7 +6,6 @@ import { isThenable } from '../bytes.js'
 import type { LoopPace } from '../dispatch/loop-pace.js'
 import { DONE } from '../dispatch/sources.js'
 import { IncomingHalf } from '../streams/incoming.js'
-import { StepQueue } from './step-queue.js'
 import { type Framing, type ReadValue, ValueFinder } from './value-framing.js'
 
 /** What `return()` does: close the stream at once, even while a step waits, or only after the earlier steps. */
@@ -121,5 +120,23 @@ export class ValueReader<T> implements AsyncIterableIterator<T> {
     if (this.#values === undefined) return
     this.#values = undefined
     if (!this.#hasLeft) await this.#chunks?.return?.()
+  }
+}
+
+/** Runs the steps of an async iterator one after another, as a generator does with calls that overlap. */
+export class StepQueue {
+  /** The steps that run or wait. */
+  size = 0
+  #last: Promise<unknown> | undefined
+
+  /** Starts `step` at once if no other is unfinished. It must call `finish` as its last action. */
+  add<T>(step: () => Promise<T>): Promise<T> {
+    const result = this.size++ === 0 ? step() : this.#last!.then(step, step)
+    this.#last = this.size === 0 ? undefined : result
+    return result
+  }
+
+  finish(): void {
+    if (--this.size === 0) this.#last = undefined
   }
 }

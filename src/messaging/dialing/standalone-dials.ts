@@ -1,13 +1,17 @@
 /** Connects the dialling parts of a standalone transport, and passes each transport event through them in order. */
+
+import { type Address, addressKey } from '../../base/address.js'
 import type { Logger } from '../../base/options/types.js'
+import { Deadline } from '../../base/time/deadlines.js'
 import type { LaneDialler } from '../../transport/data/data-plane.js'
 import type { DialOptions, Transport, TransportEvent } from '../../transport/transport.js'
+import type { MessagingEndpoint } from '../endpoint.js'
 import type { LiveEndpoint } from '../live-endpoint.js'
-import { CallBacks } from './call-backs.js'
 import { DialBack } from './dial-back.js'
 import { ByNameDialer } from './dial-by-name.js'
 import { InboundPeers } from './inbound-peers.js'
-import { PeerNames } from './peer-names.js'
+import { DIAL_LIMITS } from './limits.js'
+import { type Peer, PeerNames } from './peer-names.js'
 import { Redials } from './redials.js'
 
 interface DialSettings {
@@ -73,5 +77,52 @@ export class StandaloneDials {
     this.callBacks.update()
     next(event)
     return published
+  }
+}
+
+/**
+ * Keeps a response behind the calls that its handler has made to the caller's advertised address. Those calls wait for
+ * a dial, because only that shows whose address it is. The response would overtake them on the caller's own lane.
+ */
+class CallBacks {
+  /** The callers whose responses have waited. Each waits once, because its claim may lead nowhere. */
+  private readonly delayed = new WeakSet<Peer>()
+  /** The functions that release held responses, each with the association that waits for the dial. */
+  private readonly holds = new Map<() => void, Peer>()
+
+  constructor(
+    private readonly endpoint: () => MessagingEndpoint,
+    private readonly inbound: InboundPeers,
+  ) {}
+
+  /** Calls wait for whichever process answers at the address. */
+  onDial(address: Address): void {
+    const { plane } = this.endpoint()
+    const waiting = plane.getAt(addressKey(address))
+    if (waiting === undefined || plane.isClosing) return
+    for (const caller of this.inbound.claiming(address))
+      if (caller.hasSocket && !this.delayed.has(caller)) this.hold(caller, waiting)
+  }
+
+  /** Call it after the dialer has handled a transport event. */
+  update(): void {
+    for (const [release, { ended, uid, gatedUntilMs }] of this.holds)
+      if (ended !== undefined || uid !== '' || gatedUntilMs !== undefined) release()
+  }
+
+  private hold(caller: Peer, waiting: Peer): void {
+    const { plane, closeWatchers } = this.endpoint()
+    const resume = caller.client.inbound.responses.pause()
+    const release = () => {
+      this.holds.delete(release)
+      closeWatchers.delete(release)
+      plane.clear(timeout)
+      resume()
+    }
+    const timeout = new Deadline(release)
+    this.delayed.add(caller)
+    this.holds.set(release, waiting)
+    closeWatchers.add(release)
+    plane.set(timeout, plane.nowMs() + DIAL_LIMITS.callBackMs)
   }
 }

@@ -2,12 +2,11 @@
  * The interceptor chain around application messages. Without interceptors, sending checks one flag and
  * receiving costs nothing, because handlers are wrapped only when the first interceptor is added.
  */
-
 import type { X509Certificate } from 'node:crypto'
 import { SkeinError } from '../../base/errors.js'
 import { callable } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { inOwnContext } from '../../base/platform/async-context.js'
+import { currentContext, inOwnContext, type SavedContext } from '../../base/platform/async-context.js'
 import { whenDone } from '../../base/platform/now-or-later.js'
 import { processWide } from '../../base/platform/process-wide.js'
 import { isBytes, isThenable, type Payload } from '../bytes.js'
@@ -17,7 +16,6 @@ import { MESSAGING_LIMITS } from '../limits.js'
 import { hasCaller, InterceptedContext } from '../message-context.js'
 import type { BorrowedBytes, Handler, MessageContext, Sender, StreamHandler } from '../types.js'
 import { isSource, withCheckedEnd, yieldResponses } from './results.js'
-import { inCurrentContext, laterInCurrentContext } from './stream-context.js'
 import { withDeclaredErrors } from './stream-errors.js'
 import { type Subject, subjectOf } from './subject.js'
 
@@ -322,4 +320,46 @@ function notOpened(topic: string): SkeinError {
     'ERR_SKEIN_INVALID_OPTION',
     `stream ${JSON.stringify(topic)} was not opened: an interceptor must call next() before it returns or first awaits`,
   )
+}
+
+// Keeps a stream handler in the async context of its interceptors. A generator runs in the context of its
+// consumer, which is outside every `AsyncLocalStorage.run` that was around its creation.
+
+/** The results that already have a context. The innermost one contains the stores of the others. */
+const bound = new WeakSet<object>()
+
+/** Binds each step of an async iterable to the current context. Other values pass unchanged. */
+function inCurrentContext<T>(result: T): T {
+  return bindIterable(result, currentContext())
+}
+
+/** Like `inCurrentContext`, but also for the promise of an async iterable. */
+function laterInCurrentContext(result: unknown): unknown {
+  const context = currentContext()
+  if (!isThenable(result)) return bindIterable(result, context)
+  return Promise.resolve(result).then((late) => bindIterable(late, context))
+}
+
+function bindIterable<T>(value: T, context: SavedContext): T {
+  if (typeof value !== 'object' || value === null || bound.has(value)) return value
+  return Symbol.asyncIterator in value ? bindMethods(value, context) : value
+}
+
+/** Returns a proxy, because an interceptor may use other members of the result, such as those of a `Readable`. */
+function bindMethods<T extends object>(object: T, context: SavedContext): T {
+  // The target has no properties of its own, so a frozen object breaks no invariant of proxies.
+  const proxy: T = new Proxy(Object.create(object), {
+    set: (_, key, value) => Reflect.set(object, key, value),
+    get(_, key) {
+      const member: unknown = Reflect.get(object, key)
+      if (typeof member !== 'function' || key === 'constructor') return member
+      return (...args: unknown[]) => {
+        const result = context.runInAsyncScope(member as (...args: unknown[]) => object, object, ...args)
+        if (result === object) return proxy
+        return key === Symbol.asyncIterator ? bindMethods(result, context) : result
+      }
+    },
+  })
+  bound.add(proxy)
+  return proxy
 }

@@ -6,7 +6,6 @@
  * The lane keeps reading meanwhile, because acks, cancellations and skein's own frames must get through. It
  * pauses only if the queue exceeds a memory limit.
  */
-
 import { isShared } from '../../base/platform/shared-buffers.js'
 import { Deadline } from '../../base/time/deadlines.js'
 import type { AssociationEnd } from '../../transport/data/association.js'
@@ -20,7 +19,7 @@ import { TOO_LATE } from '../failures.js'
 import type { Backlog, Work } from '../flow/backlog.js'
 import type { QueuedWork } from '../flow/load-shedder.js'
 import type { MessageHeaders } from '../headers.js'
-import { MESSAGING_LIMITS as LIMITS } from '../limits.js'
+import { MESSAGING_LIMITS as LIMITS, MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
 import type { InboundRequests } from '../requests/inbound-requests.js'
 import type { StreamTable } from '../streams/streams.js'
@@ -28,7 +27,6 @@ import { AsyncPace } from './async-pace.js'
 import type { InboundMessages } from './inbound-messages.js'
 import { SynchronousRun } from './synchronous-run.js'
 import { TopicCosts } from './topic-costs.js'
-import { NO_BYTES, type WaitingFrame, WaitingFrames } from './waiting-frames.js'
 
 const { message: MESSAGE, request: REQUEST, response: RESPONSE } = DataKind
 
@@ -472,5 +470,86 @@ export class LaneInbox implements Work {
     const { plane } = this.link.endpoint
     this.pollDeadline ??= new Deadline(() => this.backlog.add(this))
     if (this.pollDeadline.index < 0) plane.set(this.pollDeadline, plane.nowMs() + LIMITS.blockedCheckMs)
+  }
+}
+
+const NO_BYTES = new Uint8Array(0)
+
+/** A frame, or a reassembled large message. For a response, it marks only the place in the order. */
+interface WaitingFrame extends Frame<Topic> {
+  isWithdrawn: boolean
+  readonly headers: MessageHeaders | undefined
+  readonly certificate: PeerCertificate | undefined
+  /** When the caller of a request will have timed out. */
+  readonly deadlineMs: number
+  /** True if it arrived before this node began to leave. */
+  readonly isOwed: boolean
+  /** Orders the waiting frames of both lanes. */
+  readonly arrival: number
+  /** The bytes and frames of the lane that precede it. */
+  position: number
+  frames: number
+  next: WaitingFrame | undefined
+}
+
+/** The frames of one lane that wait for their handlers, in the order of their arrival. */
+class WaitingFrames {
+  /** The oldest frame. It is never a withdrawn one. */
+  first: WaitingFrame | undefined
+  /** The memory in use. */
+  bytes = 0
+  /** One-way messages and stream frames. Their senders learn of a loss only from the missing ack. */
+  unanswered = 0
+  /** One-way messages, and those of them that arrived before this node began to leave. */
+  messages = 0
+  owedMessages = 0
+  /** By correlation id. */
+  readonly requests = new Map<number, WaitingFrame>()
+  readonly responses = new Set<WaitingFrame>()
+  private last: WaitingFrame | undefined
+
+  /** `total` sums the memory of all lanes. */
+  constructor(private readonly total: { bytes: number }) {}
+
+  push(frame: WaitingFrame): void {
+    if (this.last === undefined) this.first = frame
+    else this.last.next = frame
+    this.last = frame
+    this.resize(frame.bytes.length + MESSAGING_LIMITS.waitingFrameBytes)
+    if (frame.kind === DataKind.request) this.requests.set(frame.correlation, frame)
+    else if (frame.kind === DataKind.response) this.responses.add(frame)
+    else this.count(frame, 1)
+  }
+
+  /** Removes a frame from any position. Read its bytes first. */
+  withdraw(frame: WaitingFrame): void {
+    if (frame.isWithdrawn) return
+    if (frame.kind === DataKind.request) this.requests.delete(frame.correlation)
+    else if (frame.kind === DataKind.response) this.responses.delete(frame)
+    else this.count(frame, -1)
+    this.resize(-frame.bytes.length)
+    frame.isWithdrawn = true
+    frame.bytes = NO_BYTES
+    while (this.first?.isWithdrawn === true) {
+      this.first = this.first.next
+      this.resize(-MESSAGING_LIMITS.waitingFrameBytes)
+    }
+    if (this.first === undefined) this.last = undefined
+  }
+
+  *[Symbol.iterator](): Generator<WaitingFrame> {
+    for (let frame = this.first; frame !== undefined; frame = frame.next) if (!frame.isWithdrawn) yield frame
+  }
+
+  private count({ kind, isOwed }: WaitingFrame, step: number): void {
+    this.unanswered += step
+    if (kind !== DataKind.message) return
+    this.messages += step
+    if (isOwed) this.owedMessages += step
+  }
+
+  private resize(bytes: number): void {
+    this.bytes += bytes
+    this.total.bytes += bytes
   }
 }

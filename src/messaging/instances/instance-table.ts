@@ -3,7 +3,14 @@
  * it dialled until a handshake names its *incarnation*, and then watches that incarnation's heartbeats. When the
  * incarnation is gone, the dials start again.
  */
-import { type Address, addressKey, sameAddress, type Uid } from '../../base/address.js'
+import {
+  type Address,
+  addressKey,
+  NO_UID,
+  sameAddress,
+  type Uid,
+  type UniqueAddress,
+} from '../../base/address.js'
 import { isSkeinError } from '../../base/errors.js'
 import { Deadline } from '../../base/time/deadlines.js'
 import type { DialOptions, Transport, TransportEvent } from '../../transport/transport.js'
@@ -15,7 +22,6 @@ import type { PeerLink } from '../peers/peer-link.js'
 import type { ShutdownNotices } from '../shutdown/shutdown-notices.js'
 import { type Incarnation, Instance, type OwnAddresses } from './instance.js'
 import { INSTANCE_LIMITS } from './limits.js'
-import { SampleDials } from './sample-dials.js'
 import { ServerNames } from './server-names.js'
 
 export interface InstancePorts {
@@ -329,5 +335,50 @@ export class InstanceTable {
     if (association === undefined || association.hasWork || association.hasSocket) return
     if (association.uid === '') this.#plane.end(association, 'closed')
     else this.#plane.dials.releaseLink(association)
+  }
+}
+
+/** `found` has the advertised address. It is undefined if no authenticated process has answered. */
+type OnSampled = (found: UniqueAddress | undefined) => void
+
+const DIAL_MAX = 0xffff_ffff
+
+/** Runs the samples of a transport. A *sample* is a handshake that only shows which process answers at an address. */
+class SampleDials {
+  readonly #running = new Map<number, OnSampled>()
+  #dial = 0
+  /** The answer to the sample whose end is the next event. */
+  #found: UniqueAddress | undefined
+
+  constructor(
+    private readonly endpoint: MessagingEndpoint,
+    private readonly transport: Pick<Transport, 'sample'>,
+  ) {}
+
+  get isSupported(): boolean {
+    return this.transport.sample !== undefined
+  }
+
+  /** Calls `onSampled` once and later, unless the transport closes. */
+  start(address: Address, serverName: string, onSampled: OnSampled): void {
+    if (this.endpoint.plane.isClosing) return
+    this.#dial = (this.#dial % DIAL_MAX) + 1
+    this.#running.set(this.#dial, onSampled)
+    this.transport.sample!(address, this.#dial, serverName)
+  }
+
+  /** Returns true if the event belongs to a sample, and so concerns nothing else. */
+  takes(event: TransportEvent): boolean {
+    if (event.type === 'identityChanged' && event.expected === NO_UID) {
+      const { self } = this.endpoint
+      this.#found = event.actual.uid === self?.uid ? self : event.actual
+      return true
+    }
+    if (event.type !== 'laneFailed' || event.uid !== NO_UID) return false
+    const [onSampled, found] = [this.#running.get(event.dial), this.#found]
+    this.#running.delete(event.dial)
+    this.#found = undefined
+    onSampled?.(found)
+    return true
   }
 }

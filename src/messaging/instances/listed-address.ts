@@ -10,11 +10,12 @@ import { isIP } from 'node:net'
 import { type Address, addressKey, sameAddress, type Uid } from '../../base/address.js'
 import { inCleanContext } from '../../base/platform/async-context.js'
 import { Deadline } from '../../base/time/deadlines.js'
+import { backoffMs } from '../../base/time/delays.js'
 import { systemLookup } from '../../discovery/system-lookup.js'
 import { BalancedInstances, type BalancedPorts } from './balanced-instances.js'
 import type { Incarnation, Instance } from './instance.js'
-import { SAMPLE_LIMITS } from './limits.js'
-import { SuccessorSearch } from './successor-search.js'
+import { SAMPLE_LIMITS as LIMITS, SAMPLE_LIMITS } from './limits.js'
+import { SampleSchedule } from './sample-schedule.js'
 
 export interface ListedPorts extends Omit<BalancedPorts, 'isLinked'> {
   readonly hasDns: boolean
@@ -220,5 +221,47 @@ async function resolveAlike(a: Address, b: Address, signal: AbortSignal): Promis
     return first.some((key) => second.includes(key))
   } catch {
     return false
+  }
+}
+
+/** Samples the address of an instance that shuts down, because a proxy may already lead to its successor. */
+class SuccessorSearch {
+  readonly #schedule: SampleSchedule
+  #samples = 0
+  #isStopped = false
+
+  /** `onFound` is called once another process has answered. */
+  constructor(
+    address: Address,
+    readonly leaving: Incarnation,
+    { endpoint, table, serverName, random, onChange }: Omit<BalancedPorts, 'isLinked'>,
+    onFound: () => void,
+  ) {
+    this.#schedule = new SampleSchedule({
+      plane: endpoint.plane,
+      random,
+      isUrgent: () => true,
+      pauseMs: () => backoffMs(LIMITS.roundMs, LIMITS.pauseMs, this.#samples >> 3),
+      sample: (onEnd) =>
+        table.samples.start(address, serverName, (found) => {
+          const wasAwaited = this.isAwaited
+          this.#samples += 1
+          onEnd(found !== undefined)
+          if (this.#isStopped) return
+          if (found !== undefined && found.uid !== leaving.uid) onFound()
+          else if (wasAwaited) onChange()
+        }),
+    })
+    this.#schedule.awaitRound()
+  }
+
+  /** True until the first round has ended. */
+  get isAwaited(): boolean {
+    return this.#schedule.isAwaited
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#schedule.stop()
   }
 }

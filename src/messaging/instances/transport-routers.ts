@@ -1,16 +1,18 @@
 /** The routers of a transport without a cluster. They are a cluster's routers, over instances instead of members. */
-import type { Uid } from '../../base/address.js'
+import { type Address, formatAddress, sameAddress, type Uid } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import type { Logger } from '../../base/options/types.js'
 import type { TransportEvent } from '../../transport/transport.js'
+import type { MessagingEndpoint } from '../endpoint.js'
 import { DISTANCE, type Distance, type Reach } from '../peers/local-reachability.js'
 import { StallReach } from '../peers/stalled-lanes.js'
+import type { Link } from '../ports.js'
 import type { AvoidedMember, Pool } from '../routing/pools.js'
 import { type RouterPorts, routerPorts } from '../routing/ports.js'
 import { createRouterOver, type Router } from '../routing/router.js'
 import { resolveRouterOptions } from '../routing/router-options.js'
-import { BalancerAdvice } from './balancer-advice.js'
+import { SHUTTING_DOWN } from '../shutdown/shutdown-notices.js'
 import { type ChangeListener, InstanceChanges } from './instance-changes.js'
 import { InstanceSet } from './instance-set.js'
 import type { RouterStatus } from './instance-status.js'
@@ -153,5 +155,37 @@ export class TransportRouters implements Reach {
     const shared: Shared = { instances: new InstanceSet(targets, ports), pools }
     this.#shared.set(targets.key, shared)
     return shared
+  }
+}
+
+/** Tells a caller without a router what to do when the process behind a possibly balanced address goes away. */
+class BalancerAdvice {
+  /** The advertised address of each peer that has been dialled at another one. */
+  readonly #advertised = new WeakMap<Link['association'], Address>()
+
+  constructor(
+    private readonly endpoint: MessagingEndpoint,
+    private readonly isRouted: (address: Address) => boolean,
+  ) {
+    endpoint.addRemedy = (error, association) => this.#addTo(error, association)
+  }
+
+  /** Call it after the data plane has handled the event. */
+  onTransportEvent(event: TransportEvent): void {
+    if (event.type !== 'linkUp' || event.advertised === undefined) return
+    const association = this.endpoint.plane.get(event.peer.uid)
+    if (association !== undefined) this.#advertised.set(association, event.advertised)
+  }
+
+  #addTo(error: SkeinError, association: Link['association']): void {
+    const { address, linked } = association
+    const advertised = this.#advertised.get(association)
+    if (advertised === undefined || sameAddress(advertised, address) || this.isRouted(address)) return
+    const hasGone =
+      error.code === 'ERR_SKEIN_UNREACHABLE' ||
+      (error.code === 'ERR_SKEIN_TIMEOUT' && !linked) ||
+      (error.code === 'ERR_SKEIN_NO_HANDLER' && error.message.includes(`: ${SHUTTING_DOWN}`))
+    if (hasGone && !error.message.includes('transport.router('))
+      error.message += `. If this address is a load balancer or a Kubernetes Service, call it through \`transport.router('${formatAddress(address)}')\`, which follows its instances`
   }
 }

@@ -1,5 +1,8 @@
 /** `connectCluster`: validates a client's options, starts it and waits for its first member list. */
 
+import { X509Certificate } from 'node:crypto'
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
 import { type Address, formatAddress } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import { abortSignal, address, addressList, isUnspecified, text } from '../../base/options/checks.js'
@@ -11,7 +14,9 @@ import { SeedOutcomes } from '../../cluster/lifecycle/join-failure.js'
 import { systemSources } from '../../cluster/lifecycle/sources.js'
 import { CORE_LIMITS } from '../../membership/model/limits.js'
 import { callTimeout } from '../../messaging/check-options.js'
+import { textOf } from '../../messaging/failures.js'
 import type { ClusterClient } from '../../operate/client/client.js'
+import { alternativeNames, isForHost } from '../../transport/certificate-hosts.js'
 import { DIAL_DEFAULTS } from '../../transport/defaults.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { createNetTransport } from '../../transport/net/net-transport.js'
@@ -20,7 +25,6 @@ import { refuseOpenListener } from '../../transport/open-listener.js'
 import { type CreateTransportOptions, planTransport } from '../create-transport.js'
 import { CLIENT_LIMITS } from './limits.js'
 import { type ClientEnvironment, LiveClient } from './live-client.js'
-import { hostOfCertificate, hostTowards } from './local-address.js'
 
 export interface ConnectOptions
   extends Omit<CreateTransportOptions, 'name' | 'listen' | 'heartbeat' | 'setup' | 'management'> {
@@ -156,4 +160,36 @@ async function ownAddresses(
     listen,
     advertise: { host: tls === undefined ? host : hostOfCertificate(tls.cert, host), port: listen.port },
   }
+}
+
+// Chooses the default listen and advertised hosts of a client.
+
+/** Returns the local address that routes to a contact. Connecting a UDP socket sends no packet. */
+async function hostTowards(contacts: readonly Address[]): Promise<string> {
+  const { createSocket } = await import('node:dgram')
+  const towards = async ({ host, port }: Address) => {
+    const { address, family } = await lookup(host)
+    const socket = createSocket(family === 6 ? 'udp6' : 'udp4')
+    try {
+      socket.connect(port, address)
+      await once(socket, 'connect')
+      return socket.address().address
+    } finally {
+      socket.close()
+    }
+  }
+  return Promise.any(contacts.map(towards)).catch(({ errors }: AggregateError) => {
+    const why = `there is no route to any contact (${errors.map(textOf).join('; ')}). Nothing was started`
+    throw new SkeinError('ERR_SKEIN_UNREACHABLE', why, { retryable: true })
+  })
+}
+
+/**
+ * Members require the advertised host to match the certificate. Returns `host` if it matches, and otherwise
+ * the certificate's first alternative name without a wildcard, if it has one.
+ */
+function hostOfCertificate(pem: string, host: string): string {
+  const certificate = new X509Certificate(pem)
+  if (isForHost(certificate, host)) return host
+  return alternativeNames(certificate).find((name) => !name.includes('*')) ?? host
 }

@@ -1,17 +1,15 @@
 /** Implements `TestCluster`: manages simulated machines and processes, and injects faults. */
-
 import { type Address, sameAddress } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
+import { optionsCheck } from '../../base/options/argument.js'
 import { integer, oneOf } from '../../base/options/checks.js'
 import { DefaultLogger } from '../../base/options/default-logger.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { createRandom, forkRandom } from '../../base/time/random.js'
-import { seededSources } from '../../cluster/lifecycle/sources.js'
+import { type NodeSources, seededSources, systemSources } from '../../cluster/lifecycle/sources.js'
 import { CORE_LIMITS } from '../../membership/model/limits.js'
 import type { WayOptions } from '../../transport/memory/link-faults.js'
 import type { Cluster } from '../skein-node.js'
-import { advanceUntil } from './advance-until.js'
-import { hostSources } from './host-sources.js'
 import { DiskInMemory } from './memory-storage.js'
 import { dateStep, duration, nodeOptions, TEST_LIMITS, type TestPlan } from './options.js'
 import type { AdvanceOptions, DiskFault, TestCluster, TestNodeOptions, TestSide } from './test-cluster.js'
@@ -250,5 +248,90 @@ export class VirtualCluster implements TestCluster {
     if (found === undefined || node === undefined)
       throw new InvalidOptionError('node', node, 'one of the `nodes` of this test cluster')
     return found
+  }
+}
+
+/** A timeout error quotes at most this many characters of the condition's source. */
+const QUOTED_MAX = 120
+
+const checkOptionNames = optionsCheck<AdvanceOptions>({ timeoutMs: true })
+
+/** Implements `TestCluster.advanceUntil` for promises, and for synchronous and asynchronous conditions. */
+async function advanceUntil(
+  time: TestTime,
+  goal: (() => unknown) | PromiseLike<unknown>,
+  options: AdvanceOptions | undefined,
+): Promise<unknown> {
+  checkOptionNames(options)
+  const timeoutMs = duration(options?.timeoutMs ?? TEST_LIMITS.untilMs, 'timeoutMs')
+  if (isPromise(goal)) {
+    if (await time.raceFor(goal, timeoutMs)) return goal
+    throw timedOut('the promise has not settled', timeoutMs)
+  }
+  if (typeof goal !== 'function') throw new InvalidOptionError('condition', goal, 'a function, or a promise')
+  if (await time.race(timeoutMs, toPollable(time, goal))) return undefined
+  throw timedOut(`\`${String(goal).replace(/\s+/g, ' ').slice(0, QUOTED_MAX)}\` does not hold`, timeoutMs)
+}
+
+/**
+ * Adapts a possibly async condition for polling. Calls never overlap. While one is pending, polls return
+ * false and time advances, because the condition may await the cluster's timers.
+ */
+function toPollable(time: TestTime, condition: () => unknown): () => boolean {
+  let nextPoll: () => boolean
+  const evaluate = (): boolean => {
+    const result = condition()
+    if (!isPromise(result)) return Boolean(result)
+    nextPoll = () => false
+    result.then(
+      (holds) => {
+        if (holds) nextPoll = () => true
+        else time.schedule(TEST_LIMITS.askAgainMs, () => (nextPoll = evaluate))
+      },
+      (error: unknown) => {
+        nextPoll = () => {
+          throw error
+        }
+      },
+    )
+    return false
+  }
+  nextPoll = evaluate
+  return () => nextPoll()
+}
+
+function isPromise(value: unknown): value is PromiseLike<unknown> {
+  return typeof (value as PromiseLike<unknown> | undefined)?.then === 'function'
+}
+
+function timedOut(what: string, timeoutMs: number): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_TIMEOUT',
+    `${what} after ${timeoutMs} ms of virtual time. The nodes are still running. Raise timeoutMs; real timers, files and sockets are not advanced, so await those directly`,
+  )
+}
+
+// The dates and uids of a test cluster without a `startDateMs`.
+
+/** Fake timers replace `performance.now` and `process.hrtime`, but not this clock. */
+const uptimeMs = (): number => process.uptime() * 1000
+
+/**
+ * Alarms follow virtual time. Uids and fencing tokens follow `Date.now()`, and continue at real speed if fake
+ * timers stop or rewind it: a new lock table waits for the date to pass its predecessor's tokens.
+ */
+function hostSources(virtualMs: () => number): NodeSources {
+  const createdAtMs = Date.now()
+  let offsetMs: number = TEST_LIMITS.dateMinMs
+  const dateMs = (): number => {
+    offsetMs = Math.max(offsetMs, Date.now() - uptimeMs())
+    return Math.floor(offsetMs + uptimeMs())
+  }
+  return {
+    ...systemSources,
+    dateMs,
+    alarmDateMs: () => createdAtMs + virtualMs(),
+    nextUid: (cluster, { above, aheadMs = 0 } = {}) =>
+      systemSources.nextUid(cluster, { above, aheadMs: aheadMs + dateMs() - Date.now() }),
   }
 }

@@ -1,6 +1,6 @@
 /**
  * Creates and finds control sockets. A socket gets its final name only once it is private and listening, so
- * one that refuses connections is stale, and any process may remove it. For Windows, see `named-pipe.ts`.
+ * one that refuses connections is stale, and any process may remove it. For Windows, see the end of this file.
  */
 import { randomBytes } from 'node:crypto'
 import {
@@ -11,8 +11,10 @@ import {
   mkdirSync,
   mkdtempSync,
   readdirSync,
+  readFileSync,
   renameSync,
   rmSync,
+  statSync,
   unlinkSync,
   writeFileSync,
 } from 'node:fs'
@@ -20,7 +22,6 @@ import { connect, type Server } from 'node:net'
 import { tmpdir } from 'node:os'
 import { basename, dirname, join, resolve } from 'node:path'
 import { SkeinError } from '../../base/errors.js'
-import { freshPipeName, pipeNamedIn } from './named-pipe.js'
 
 const EXTENSION = '.sock'
 
@@ -207,4 +208,25 @@ function labelOf(nodeId: string, folder: string): string {
   const room = PATH_BYTES_MAX - Buffer.byteLength(`${folder}/`) - SUFFIX_LENGTH
   const length = IS_WINDOWS ? LABEL_CHARACTERS_MAX : Math.max(1, Math.min(room, LABEL_CHARACTERS_MAX))
   return nodeId.replace(/[^A-Za-z0-9_.-]+/g, '_').slice(0, length)
+}
+
+// On Windows, the control socket is a named pipe, and a marker file at the socket path holds its name. Only
+// the owner and administrators can write to the pipe, and the node sends nothing without a request.
+
+const PREFIX = '\\\\.\\pipe\\skein-'
+const NAME_BYTES = 16
+
+function freshPipeName(): string {
+  return PREFIX + randomBytes(NAME_BYTES).toString('hex')
+}
+
+/** Reads a marker file. Accepts only local skein pipes, so that it cannot redirect a client elsewhere. */
+function pipeNamedIn(path: string): string | undefined {
+  try {
+    if (statSync(path).size !== PREFIX.length + 2 * NAME_BYTES) return undefined
+    const name = readFileSync(path, 'latin1')
+    return name.startsWith(PREFIX) && /^[0-9a-f]+$/.test(name.slice(PREFIX.length)) ? name : undefined
+  } catch {
+    return undefined
+  }
 }

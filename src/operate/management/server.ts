@@ -1,10 +1,10 @@
 /** Assembles a node's management server, which serves operators, health probes and bootstrap. */
-
 import { formatAddress } from '../../base/address.js'
 import { checkOptions, optionsCheck } from '../../base/options/argument.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { synchronous } from '../../base/options/predicate.js'
 import { isInstalled } from '../../base/package-files.js'
+import { failingCallsOf } from '../../cluster/diagnostics/failing-calls.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
 import { type ObservedTransport, observedOf } from '../../messaging/observed/observed-transport.js'
@@ -17,6 +17,7 @@ import { AllowedHosts, plainName } from './allowed-hosts.js'
 import { Answers, type ManagementExtras } from './answers.js'
 import { ErrorBoundary } from './error-boundary.js'
 import { SharedEventFeed } from './event-feed.js'
+import { json, type Reply, refusal } from './exchange.js'
 import { DASHBOARD_FOLDER, Files } from './files.js'
 import type { HostName } from './hosts/host.js'
 import { openHost, renew } from './hosts/open.js'
@@ -25,7 +26,7 @@ import { Metrics } from './metrics.js'
 import { type ManagementOptions, resolveManagementOptions, serverTls, withoutTls } from './options.js'
 import { RequestRouter } from './router.js'
 import { TokenAuth } from './token-auth.js'
-import { TransportAnswers } from './transport-answers.js'
+import type { TransportStatus } from './transport-status.js'
 
 export interface ManagementServer {
   /** The base URL, such as `http://127.0.0.1:7626`. With `tls`, the scheme is `https`. */
@@ -190,5 +191,92 @@ async function open(
       closing ??= host.close()
       return closing
     },
+  }
+}
+
+const SERVED = [
+  '/',
+  '/transport',
+  '/cluster/calls',
+  '/metrics',
+  '/health/alive',
+  '/health/ready',
+  '/health/startup',
+  '/openapi.json',
+]
+const CALLERS_MAX = 256
+
+const NEEDS_A_CLUSTER = refusal(
+  501,
+  'notInstalled',
+  `this route needs a cluster, and this node is a transport without one. It serves ${SERVED.join(', ')}`,
+)
+
+/** The endpoint handlers for a transport without a cluster. */
+class TransportAnswers extends Answers {
+  readonly #transport: ObservedTransport
+  readonly #metrics: Metrics
+
+  constructor(transport: ObservedTransport, metrics: Metrics, ageMaxMs: number) {
+    const name = { cluster: transport.name, nodeId: transport.label }
+    super({ name, cluster: () => undefined, leave: () => {} }, {}, metrics, ageMaxMs)
+    this.#transport = transport
+    this.#metrics = metrics
+  }
+
+  override unserved(path: string): Reply | undefined {
+    return SERVED.includes(path) || path.startsWith('/assets/') ? undefined : NEEDS_A_CLUSTER
+  }
+
+  override transport(): Reply {
+    return this.cached('transport', () => json(200, statusOf(this.#transport)))
+  }
+
+  override calls(): Reply {
+    return this.cached('calls', () => {
+      this.#metrics.measureCalls(this.#transport)
+      return json(200, this.#transport.calls())
+    })
+  }
+
+  override metrics(): Promise<Reply> {
+    return this.cached('metrics', () => this.#metrics.reply(this.#transport))
+  }
+
+  override ready(): Reply {
+    const health = this.#transport.health()
+    return json(health.ready ? 200 : 503, health)
+  }
+
+  override startup(): Reply {
+    if (!this.#transport.isStarting) return json(200, { started: true })
+    return json(503, { started: false, why: this.#transport.health().why })
+  }
+}
+
+function statusOf(transport: ObservedTransport): TransportStatus {
+  const { name, label: node } = transport
+  const { ready, why } = transport.health()
+  const callers = transport.callers()
+  const routers = [...transport.routers()].map(([name, reports]) => ({
+    name,
+    instances: reports.map(({ address, state, problem, calls }) => ({
+      address,
+      state,
+      problem,
+      calls: calls?.calls ?? 0,
+      errors: calls?.errors ?? 0,
+    })),
+  }))
+  const { calls, atMs } = transport.failingTypes()
+  return {
+    name,
+    node,
+    ready,
+    ...(why !== undefined && { why }),
+    callerCount: callers.length,
+    callers: callers.slice(0, CALLERS_MAX),
+    routers,
+    failingCalls: failingCallsOf([{ nodeId: node, calls }], atMs),
   }
 }

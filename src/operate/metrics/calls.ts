@@ -1,6 +1,6 @@
 /**
  * The Prometheus metrics of the application's calls. Unlike those of the catalogue, they have several labels,
- * and their series appear with the first call. OpenTelemetry has its own conventions: see `rpc-durations.ts`.
+ * and their series appear with the first call. OpenTelemetry has its own conventions: see `meter-cluster.ts`.
  */
 import type { SkeinErrorCode } from '../../base/errors.js'
 import { INSTANCE_STATES } from '../../messaging/instances/instance-status.js'

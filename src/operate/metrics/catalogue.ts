@@ -3,13 +3,21 @@
  * exporters both read `METRICS`. Each entry computes its value from one `Reading` per scrape.
  */
 
+import type { AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
+import type { EntityLoad } from '../../cluster/diagnostics/entity-load.js'
+import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
+import type { WorkWaitReason } from '../../cluster/diagnostics/work-waits.js'
 import { EVENT_TYPES } from '../../cluster/events/types.js'
-import { DOWNING_DECISIONS, MEMBER_STATUSES } from '../../membership/model/model.js'
+import {
+  DOWNING_DECISIONS,
+  type DropReason,
+  MEMBER_STATUSES,
+  type QuarantineCause,
+} from '../../membership/model/model.js'
 import { type Zone, zonesOf } from '../../membership/model/zones.js'
+import type { DeadLetterReason } from '../../messaging/messaging.js'
 import { BAD_INPUT_REASONS } from '../../transport/control/counters.js'
 import { WHY_NOT_UNIX } from '../../transport/transport.js'
-import { AUTHORITY } from './authority.js'
-import { DEAD_LETTER_REASONS, DROP_REASONS, QUARANTINE_CAUSES } from './label-values.js'
 import {
   byValue,
   counter,
@@ -20,8 +28,174 @@ import {
   sharedGauge,
   type Values,
 } from './metric.js'
-import type { Counters, Live } from './reading.js'
-import { UNITS } from './units.js'
+import { type Counters, faultLabel, type Live } from './reading.js'
+
+// The fixed sets of label values, which bound the number of series.
+
+/** Lists the members of a union. The compiler checks that none is missing. */
+function all<T extends string>(names: Readonly<Record<T, 0>>): readonly T[] {
+  return Object.keys(names) as T[]
+}
+
+const QUARANTINE_CAUSES = all<QuarantineCause>({
+  removedAfterDown: 0,
+  deathWatch: 0,
+  operator: 0,
+})
+
+const DEAD_LETTER_REASONS = all<DeadLetterReason>({
+  unreachable: 0,
+  quarantined: 0,
+  left: 0,
+  peerReset: 0,
+  closed: 0,
+  noHandler: 0,
+  outboxFull: 0,
+  refused: 0,
+  unhandled: 0,
+  expired: 0,
+  replaced: 0,
+})
+
+const WAIT_REASONS = all<AuthorityWait['reason']>({
+  voters: 0,
+  seeds: 0,
+  members: 0,
+  formerMembers: 0,
+  arbiter: 0,
+  voterChange: 0,
+})
+
+const WORK_WAIT_REASONS = all<WorkWaitReason>({
+  lease: 0,
+  owner: 0,
+  holder: 0,
+  reports: 0,
+  standby: 0,
+  coordinator: 0,
+  state: 0,
+  start: 0,
+  stop: 0,
+  host: 0,
+})
+
+const DROP_REASONS = all<DropReason>({
+  notMember: 0,
+  removedIncarnation: 0,
+  unexpected: 0,
+  malformed: 0,
+  staleSession: 0,
+  senderDown: 0,
+})
+
+// The metrics of this node's units and entities. No label holds an entity id.
+
+const valuesOf =
+  (reason: UnitFault['reason'], value: (fault: UnitFault) => number) =>
+  ({ faults }: Live) =>
+    Object.fromEntries(
+      [...faults.values()].flatMap((one) => (one.reason === reason ? [[faultLabel(one), value(one)]] : [])),
+    )
+
+const loadOf =
+  (figure: Exclude<keyof EntityLoad, 'name'>) =>
+  ({ entityLoads }: Live) =>
+    Object.fromEntries(entityLoads.map((load) => [load.name, load[figure]]))
+
+export const UNITS: readonly Metric[] = [
+  gauge('entities', { label: 'name', help: 'Entities in the memory of this node' }, loadOf('entities')),
+  gauge(
+    'mailbox_messages',
+    { label: 'name', help: 'Messages that wait in the mailboxes of all entities on this node' },
+    loadOf('queuedMessages'),
+  ),
+  gauge(
+    'mailbox_messages_max',
+    { label: 'name', help: 'Messages that wait in the fullest mailbox of an entity on this node' },
+    loadOf('queuedMessagesMax'),
+  ),
+  gauge(
+    'entities_unloadable',
+    {
+      label: 'name',
+      help: 'Entities on this node whose last start failed; skein explain gives ids and the error; absent before the first',
+    },
+    valuesOf('load', ({ count }) => count),
+  ),
+  gauge(
+    'handlers_hung',
+    {
+      label: 'handler',
+      help: 'Handlers of units and entities that have run for 5 s or more, by name#type; absent before the first',
+    },
+    valuesOf('hang', ({ count }) => count),
+  ),
+  gauge(
+    'handler_hang',
+    {
+      unit: 's',
+      label: 'handler',
+      help: 'How long the oldest hung handler has run, by name#type; absent before the first',
+    },
+    valuesOf('hang', ({ forMs }) => forMs / 1000),
+  ),
+  gauge(
+    'alarms_failing',
+    {
+      label: 'name',
+      help: 'Entities on this node whose alarm has failed at every attempt for 5 s or more; absent before the first',
+    },
+    valuesOf('alarm', ({ count }) => count),
+  ),
+  gauge(
+    'saves_failing',
+    {
+      label: 'name',
+      help: 'Units, shards and entities on this node whose last save failed or hangs; absent before the first',
+    },
+    valuesOf('save', ({ count }) => count),
+  ),
+]
+
+// The metrics of the lease that units, locks and elections need.
+
+const AUTHORITY: readonly Metric[] = [
+  gauge(
+    'authority_waiting',
+    {
+      label: 'reason',
+      help: '1 while units, locks and elections, or a change of voters, are blocked for this reason; skein explain gives the remedy',
+    },
+    ({ authority }) =>
+      Object.fromEntries(WAIT_REASONS.map((reason) => [reason, Number(reason === authority?.wait?.reason)])),
+  ),
+  gauge(
+    'authority_missing',
+    {
+      label: 'peer',
+      help: '1 while units and locks wait for the voter or seed at this address (first 16); absent before the first wait',
+    },
+    ({ missingPeers }) => missingPeers,
+  ),
+  gauge(
+    'authority_lease',
+    { help: '1 while this node holds a lease for units and locks; absent if leases are not in use' },
+    ({ authority }) => authority && Number(authority.hasLease),
+  ),
+  gauge(
+    'work_wait',
+    {
+      unit: 's',
+      label: 'reason',
+      help: 'The longest current wait of a unit or lock for this reason; holder is ordinary contention',
+    },
+    ({ waits }) => {
+      const longestMs = (reason: string) =>
+        Math.max(0, ...waits.listed.flatMap((wait) => (wait.reason === reason ? wait.forMs : [])))
+      return Object.fromEntries(WORK_WAIT_REASONS.map((reason) => [reason, longestMs(reason) / 1000]))
+    },
+  ),
+]
 
 const CURRENT_STATUSES = MEMBER_STATUSES.filter((status) => status !== 'removed')
 

@@ -6,7 +6,6 @@
  * This class is the facade for the other services. `AuthorityMachine` makes the decisions, and
  * `AuthorityDriver` does its I/O. Rule numbers refer to docs/internals/rules.md.
  */
-
 import type { Uid } from '../../base/address.js'
 import type { AuthorityFacts, AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
@@ -27,7 +26,6 @@ import { countedVoters, isQuorum, type QuorumRule, quorumRuleOf } from './protoc
 import { type AuthorityRecord, allVoters, compareRecords, type Stamp, stampOf } from './protocol/record.js'
 import { LONG_LEASE_MS, longLeaseMs, shortLeaseMs, stopSkewMs } from './protocol/timing.js'
 import { QuorumIndex } from './quorum-index.js'
-import { WaitNotice } from './wait-notice.js'
 
 export interface AuthorityOptions {
   readonly runtime: ServiceRuntime
@@ -423,5 +421,39 @@ export class Authority {
     if (this.#exitWaiters.length > 0 && this.#machine?.mayExit !== false)
       for (const resolve of this.#exitWaiters.splice(0)) resolve()
     this.#leaseUser?.changed()
+  }
+}
+
+/** Nodes rarely start at the same moment. A shorter wait is not worth an event. */
+const NOTICE_AFTER_MS = 5000
+
+/**
+ * Publishes `authorityWaits` when units and locks have been blocked for a while, and `authorityRestored` when
+ * such a published wait ends.
+ */
+class WaitNotice {
+  #sinceMs: number | undefined
+  #publishedText: string | undefined
+
+  constructor(private readonly runtime: ServiceRuntime) {}
+
+  private get waitedMs(): number {
+    return this.#sinceMs === undefined ? 0 : this.runtime.clock.nowMs() - this.#sinceMs
+  }
+
+  /** To be called regularly during a wait. Publishes again when the reason or the missing nodes change. */
+  waits(wait: AuthorityWait): void {
+    this.#sinceMs ??= this.runtime.clock.nowMs()
+    const why = authorityWaitText(wait)
+    if (this.waitedMs < NOTICE_AFTER_MS || why === this.#publishedText) return
+    this.#publishedText = why
+    const { reason, missing, missingCount } = wait
+    this.runtime.publish({ type: 'authorityWaits', reason, missing, missingCount, why })
+  }
+
+  ended(): void {
+    const [{ waitedMs }, wasPublished] = [this, this.#publishedText !== undefined]
+    this.#sinceMs = this.#publishedText = undefined
+    if (wasPublished) this.runtime.publish({ type: 'authorityRestored', waitedMs })
   }
 }

@@ -4,14 +4,14 @@
  * then refuse other nodes under that nodeId, even while the owner is not running.
  */
 
+import { createPrivateKey, createPublicKey, hkdfSync, type KeyObject, sign, verify } from 'node:crypto'
 import { formatAddress, type Uid, type UniqueAddress } from '../../base/address.js'
 import { contextNeutral } from '../../base/platform/async-context.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { IdentityProof, Member } from '../../membership/model/model.js'
 import type { IdentityRules, IdentityVerdict } from '../../membership/model/settings.js'
 import { STORAGE_LIMITS } from '../storage/limits.js'
-import { DepartedMembers } from './departed-members.js'
-import type { JsonValue } from './directory.js'
+import type { Directory, JsonValue } from './directory.js'
 import {
   fieldsOf,
   IMPOSTOR,
@@ -21,11 +21,12 @@ import {
   type NodeRecord,
   readImpostor,
   readNodeRecord,
+  SERVICES,
+  TOPICS,
   UNIT,
 } from './known-node.js'
 import { DIRECTORY_LIMITS } from './limits.js'
 import type { LiveDirectory } from './live-directory.js'
-import { isProven, proofOf } from './node-key.js'
 
 export interface RegistrySettings {
   readonly cluster: string
@@ -205,4 +206,81 @@ export class NodeRegistry {
 
 function publicKeyText({ publicKey }: IdentityProof): string {
   return Buffer.from(publicKey).toString('base64url')
+}
+
+/** Pruning scans the whole directory, so it runs on the first of this many removals. */
+const PRUNE_EVERY = 32
+
+/**
+ * Deletes the records that former members leave behind. Where every process has a new nodeId, they would
+ * otherwise fill the directory. Only the leader does this. A running node rewrites a record that is deleted
+ * by mistake.
+ */
+export class DepartedMembers {
+  #removals = 0
+
+  constructor(private readonly directory: Directory) {}
+
+  onRemoved(removed: Member, members: readonly Member[]): void {
+    const staying = members.filter(({ uid }) => uid !== removed.uid)
+    for (const prefix of [TOPICS, SERVICES]) this.#deleteEntries(prefix, removed, staying)
+    if (this.#removals++ % PRUNE_EVERY === 0) this.#pruneFormerNodes(staying)
+  }
+
+  /** If a remaining member has such a record itself, its `MemberEntries` does the deletion. */
+  #deleteEntries(prefix: string, removed: Member, staying: readonly Member[]): void {
+    const hasRecord = ({ nodeId, uid }: Member) =>
+      fieldsOf(this.directory.get(prefix + nodeId)?.value)['uid'] === uid
+    if (!hasRecord(removed) || staying.some((one) => one.reachability === 'reachable' && hasRecord(one)))
+      return
+    this.directory.remove(prefix + removed.nodeId)
+  }
+
+  /** Keeps the most recently seen former members, and all whose nodeId is bound to a key. */
+  #pruneFormerNodes(staying: readonly Member[]): void {
+    const present = new Set(staying.map(({ nodeId }) => nodeId))
+    const former = this.directory.list(NODE).flatMap(({ key, value }) => {
+      const nodeId = key.slice(NODE.length)
+      if (present.has(nodeId) || this.directory.get(KEY + nodeId) !== undefined) return []
+      return { key, seenAtMs: readNodeRecord(value)?.seenAtMs ?? 0 }
+    })
+    former.sort((a, b) => b.seenAtMs - a.seenAtMs)
+    const kept = Math.max(DIRECTORY_LIMITS.formerNodesKept, staying.length)
+    for (const { key } of former.slice(kept)) this.directory.remove(key)
+  }
+}
+
+// Proves ownership of a nodeId. The Ed25519 key is derived from `nodeSecret`, so there is no key file.
+
+/** The PKCS #8 prefix of a 32-byte Ed25519 key (RFC 8410). */
+const PKCS8_HEAD = Buffer.from('302e020100300506032b657004220420', 'hex')
+
+/** Signs the cluster name, nodeId, uid and address, so that no other incarnation can replay the proof. */
+export function proofOf(secret: Uint8Array, cluster: string, self: UniqueAddress): IdentityProof {
+  const seed = Buffer.from(hkdfSync('sha256', secret, '', `skein node key ${self.nodeId}`, 32))
+  const key = createPrivateKey({ key: Buffer.concat([PKCS8_HEAD, seed]), format: 'der', type: 'pkcs8' })
+  return { publicKey: publicBytes(key), signature: sign(null, signedBytes(cluster, self), key) }
+}
+
+export function isProven(
+  { publicKey, signature }: IdentityProof,
+  cluster: string,
+  peer: UniqueAddress,
+): boolean {
+  try {
+    const x = Buffer.from(publicKey).toString('base64url')
+    const key = createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x }, format: 'jwk' })
+    return verify(null, signedBytes(cluster, peer), key, signature)
+  } catch {
+    // The bytes are not a valid public key.
+    return false
+  }
+}
+
+function publicBytes(key: KeyObject): Uint8Array {
+  return Buffer.from(createPublicKey(key).export({ format: 'jwk' }).x as string, 'base64url')
+}
+
+function signedBytes(cluster: string, { nodeId, uid, address }: UniqueAddress): Uint8Array {
+  return Buffer.from(JSON.stringify(['skein join', cluster, nodeId, uid, formatAddress(address)]))
 }

@@ -9,15 +9,12 @@
  * all others directly. Hundreds of units start at once, and forwarding their records would cost every member
  * dozens of messages.
  */
-
 import type { Uid } from '../../base/address.js'
+import { ringPosition } from '../../base/hash.js'
 import { memoized } from '../../membership/model/memoized.js'
-import { type SizeThresholds, sizesOf } from '../../membership/model/size-thresholds.js'
-import { type Broadcast, BroadcastQueue } from './broadcast-queue.js'
+import { SIZE_THRESHOLDS, type SizeThresholds, sizesOf } from '../../membership/model/size-thresholds.js'
 import type { DirectoryRecord } from './directory.js'
-import { HubRequests } from './hub-requests.js'
 import { DIRECTORY_LIMITS } from './limits.js'
-import { neighboursOf } from './neighbours.js'
 import { type Entry, entryOf, precedence } from './record.js'
 import { RecordMap } from './record-map.js'
 import type { DirectoryMessage, ReplicaEffect, ReplicaInput, WireRecord } from './replica-io.js'
@@ -478,4 +475,180 @@ export class Replica {
 
 function wireRecordOf({ record, text, removedAtMs }: Entry, nowMs: number): WireRecord {
   return { record, text, removedForMs: removedAtMs === undefined ? 0 : Math.max(0, nowMs - removedAtMs) }
+}
+
+/** Bounds the hub's load, however often members write. Updates that arrive meanwhile share a batch. */
+const MESSAGES_PER_SECOND_MAX = 2000
+/** How long a key counts as recently sent. */
+const RECENT_MS = 60_000
+/**
+ * A batch repeats the recent keys to at most this many members, so that new keys do not wait long behind it.
+ */
+const NEW_MEMBERS_PER_BATCH = 32
+
+interface Broadcast {
+  readonly keys: readonly string[]
+  readonly to: readonly Uid[]
+}
+
+/**
+ * The keys that a hub has yet to send to all members. A hub is a member that already has lanes to all others:
+ * the coordinator. An isolated update is sent at once.
+ */
+export class BroadcastQueue {
+  readonly #keys = new Set<string>()
+  readonly #sentAtMs = new Map<string, number>()
+  #members: readonly Uid[] = []
+  /** The members that have yet to get the recent keys. */
+  #newMembers: Uid[] = []
+  #rateLimitedUntilMs = Number.NEGATIVE_INFINITY
+  #wantedAtMs: number | undefined
+
+  add(key: string, earliestMs: number): void {
+    this.#keys.add(key)
+    this.#wantedAtMs ??= earliestMs
+  }
+
+  /**
+   * A member that the hub sees only now may have compared with its neighbours before they got a broadcast.
+   */
+  setMembers(members: readonly Uid[], nowMs: number): void {
+    const before = this.#members
+    this.#members = members
+    if (this.#recentKeys(nowMs).length === 0) return
+    const [known, present] = [new Set(before), new Set(members)]
+    this.#newMembers = [
+      ...this.#newMembers.filter((uid) => present.has(uid)),
+      ...members.filter((uid) => !known.has(uid)),
+    ]
+    if (this.#newMembers.length > 0) this.#wantedAtMs ??= nowMs
+  }
+
+  nextDeadline(): number | undefined {
+    return this.#wantedAtMs === undefined ? undefined : Math.max(this.#wantedAtMs, this.#rateLimitedUntilMs)
+  }
+
+  /** Sends the next batch, if it is due. `send` returns the number of messages that it has sent. */
+  flush(nowMs: number, send: (broadcast: Broadcast) => number): void {
+    if (nowMs < (this.nextDeadline() ?? Number.POSITIVE_INFINITY)) return
+    const catchingUp = this.#newMembers.splice(0, NEW_MEMBERS_PER_BATCH)
+    const repeated = catchingUp.length === 0 ? 0 : send({ keys: this.#recentKeys(nowMs), to: catchingUp })
+    const messages = repeated + send({ keys: [...this.#keys], to: this.#members })
+    for (const key of this.#keys) this.#sentAtMs.set(key, nowMs)
+    this.#keys.clear()
+    this.#rateLimitedUntilMs = nowMs + Math.ceil((1000 * messages) / MESSAGES_PER_SECOND_MAX)
+    this.#wantedAtMs = this.#newMembers.length > 0 ? nowMs : undefined
+  }
+
+  #recentKeys(nowMs: number): readonly string[] {
+    for (const [key, atMs] of this.#sentAtMs) if (nowMs >= atMs + RECENT_MS) this.#sentAtMs.delete(key)
+    return [...this.#sentAtMs.keys()]
+  }
+}
+
+const REPEAT_MS = 1000
+const ATTEMPTS_MAX = 5
+
+/**
+ * The writes that this node has asked a hub to broadcast, and has not yet received back.
+ * Attempts are counted instead of time, so that local event loop lag is not blamed on the hub.
+ */
+class HubRequests {
+  readonly #unconfirmed = new Map<string, { readonly hub: Uid; attempts: number }>()
+  #dueMs = 0
+
+  add(key: string, hub: Uid, nowMs: number): void {
+    if (this.#unconfirmed.size === 0) this.#dueMs = nowMs + REPEAT_MS
+    this.#unconfirmed.set(key, { hub, attempts: this.#unconfirmed.get(key)?.attempts ?? 1 })
+  }
+
+  has(key: string): boolean {
+    return this.#unconfirmed.has(key)
+  }
+
+  confirm(key: string): void {
+    this.#unconfirmed.delete(key)
+  }
+
+  nextDeadline(): number | undefined {
+    return this.#unconfirmed.size === 0 ? undefined : this.#dueMs
+  }
+
+  /**
+   * Returns the keys to send again. One without a hub has had its last attempt, and goes to the neighbours.
+   */
+  takeDue(nowMs: number): readonly { readonly key: string; readonly hub?: Uid }[] {
+    if (this.#unconfirmed.size === 0 || nowMs < this.#dueMs) return []
+    this.#dueMs = nowMs + REPEAT_MS
+    return [...this.#unconfirmed].map(([key, request]) => {
+      if (request.attempts++ < ATTEMPTS_MAX) return { key, hub: request.hub }
+      this.#unconfirmed.delete(key)
+      return { key }
+    })
+  }
+}
+
+// Chooses the members with which a node compares its replica. The relation is symmetric and the graph is
+// connected, so all replicas agree once all pairs do. The number of neighbours is bounded. They are its
+// predecessor and successor on each of several hash rings.
+
+/**
+ * Above `densePeersMax`, a node uses two rings, and forwards updates only to its successors. An update
+ * then takes more hops, but reaches each member twice instead of seven times.
+ */
+const SPARSE_RINGS = 2
+
+interface Neighbours {
+  readonly all: ReadonlySet<Uid>
+  /** Those to which the node forwards the updates of other members. */
+  readonly downstream: ReadonlySet<Uid>
+}
+
+/**
+ * `shared` is an immutable list of the others, which may include `self`. Nodes that share it hash it once.
+ */
+export function neighboursOf(
+  self: Uid,
+  others: readonly Uid[],
+  shared = others,
+  { fewPeersMax, densePeersMax } = SIZE_THRESHOLDS,
+): Neighbours {
+  if (others.length <= fewPeersMax) return { all: new Set(others), downstream: new Set(others) }
+  const isDense = others.length <= densePeersMax
+  const length = isDense ? Math.ceil(fewPeersMax / 2) : SPARSE_RINGS
+  const pairs = Array.from({ length }, (_, ring) => ringNeighbours(self, shared, ring))
+  const all = new Set(pairs.flat())
+  return { all, downstream: isDense ? all : new Set(pairs.map(([, after]) => after)) }
+}
+
+/** The positions of a list's members, by ring. */
+const ringsOf = memoized((_: readonly Uid[]): number[][] => [])
+
+/** Returns the predecessor and the successor of `self` on one hash ring. */
+function ringNeighbours(self: Uid, uids: readonly Uid[], ring: number): [Uid, Uid] {
+  const own = ringPosition(self, ring)
+  let before = self
+  let after = before
+  let distanceMin = Number.POSITIVE_INFINITY
+  let distanceMax = Number.NEGATIVE_INFINITY
+  const rings = ringsOf(uids)
+  rings[ring] ??= uids.map((uid) => ringPosition(uid, ring))
+  const positions = rings[ring]
+  for (let i = 0; i < uids.length; i++) {
+    const uid = uids[i] as Uid
+    const at = positions[i]!
+    if (at === own && uid === self) continue
+    // Uids break ties between equal positions.
+    const isAfter = at > own || (at === own && uid > self)
+    const distance = isAfter ? at - own : at - own + 2 ** 32
+    if (distance < distanceMin || (distance === distanceMin && uid < after)) {
+      distanceMin = distance
+      after = uid
+    }
+    if (distance > distanceMax || (distance === distanceMax && uid > before)) {
+      distanceMax = distance
+      before = uid
+    }
+  }
+  return [before, after]
 }

@@ -3,15 +3,17 @@
  * not run, or a lock that is not granted, with its cause. The same reports also name failing disks and the
  * faults of units and calls. They serve only diagnostics.
  */
-
 import { type FailingCalls, failingCallsOf } from '../../cluster/diagnostics/failing-calls.js'
 import type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
 import type { BadDisk, WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import { internal } from '../../cluster/events/hub.js'
+import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { unitFaultText } from '../../cluster/text/unit-faults.js'
 import { workWaitText } from '../../cluster/text/waits.js'
+import type { Directory } from '../directory/directory.js'
+import { unitLabel } from '../units/delivery/call-labels.js'
+import { locate, UNIT_PREFIX } from '../units/delivery/locate.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
-import { OwnerlessUnits } from './ownerless-units.js'
 import { SharedWaits, type Wait, type WaitReport } from './shared-waits.js'
 import { WaitList, type WaitSources } from './wait-list.js'
 
@@ -169,4 +171,41 @@ function merged(waits: readonly Wait[]): Wait[] {
   }
   const rank = ({ reason, count }: Wait) => (reason === 'holder' ? 2 : Number(count === 0))
   return [...rows.values()].sort((a, b) => rank(a) - rank(b) || a.sinceMs - b.sinceMs)
+}
+
+/**
+ * Remembers the units whose calls from this node have timed out for lack of an owner. If no member declares a
+ * unit, only those calls show that the application still needs it.
+ */
+class OwnerlessUnits {
+  readonly #units = new Map<string, { readonly sinceMs: number; readonly untilMs: number }>()
+
+  constructor(
+    private readonly runtime: ServiceRuntime,
+    private readonly directory: Directory,
+  ) {}
+
+  callExpired(unit: string): void {
+    const [known, nowMs] = [this.#units.get(unit), this.runtime.clock.nowMs()]
+    if ((known === undefined && this.#units.size >= LIMITS.ownerlessMax) || this.#hasOwner(unit)) return
+    this.#units.set(unit, { sinceMs: known?.sinceMs ?? nowMs, untilMs: nowMs + LIMITS.ownerlessMs })
+  }
+
+  /** One wait for each name. */
+  list(): Wait[] {
+    const nowMs = this.runtime.clock.nowMs()
+    const rows = new Map<string, Wait>()
+    for (const [unit, { sinceMs, untilMs }] of this.#units) {
+      const name = unitLabel(unit)
+      const row: Wait = rows.get(name) ?? { kind: 'unit', name, count: 0, reason: 'host', nodes: [], sinceMs }
+      if (nowMs >= untilMs || this.#hasOwner(unit)) this.#units.delete(unit)
+      else rows.set(name, { ...row, count: row.count + 1 })
+    }
+    return [...rows.values()]
+  }
+
+  #hasOwner(unit: string): boolean {
+    const place = locate(this.directory.get(UNIT_PREFIX + unit), this.runtime.cluster.state)
+    return place.isOpen || (place.obstacle !== 'start' && place.obstacle !== 'successor')
+  }
 }

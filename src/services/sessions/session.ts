@@ -1,5 +1,4 @@
 /** The public `Session`, and its implementation, which drives the sender's state machine and its store. */
-
 import { SkeinError } from '../../base/errors.js'
 import { refuseOptions, withoutOptions } from '../../base/options/argument.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
@@ -18,9 +17,7 @@ import type { Sender } from '../../messaging/messaging.js'
 import { SHUTDOWN_LIMITS } from '../../messaging/shutdown/limits.js'
 import { releaseBatch } from '../../messaging/turns/held-batch.js'
 import { holdingTurn, type RunningTurn, TURNS } from '../../messaging/turns/running-turn.js'
-import { copiedError, endedError } from './end-errors.js'
 import { ENTRY_OVERHEAD_BYTES } from './entries.js'
-import { FlushWaits } from './flush-waits.js'
 import { SESSION_LIMITS } from './limits.js'
 import type { ResolvedSessionOptions } from './options.js'
 import { Outgoing } from './outgoing.js'
@@ -440,4 +437,114 @@ export class ReliableSession implements Session, StoreOwner {
 
 function resolveUpTo(waiters: Waiter[], upTo: number): void {
   while (waiters[0] !== undefined && waiters[0].upTo <= upTo) waiters.shift()!.resolve()
+}
+
+// The errors that tell the user why a session has ended.
+
+/** `from` is the sender's nodeId as recorded in the outbox. */
+function copiedError(to: string, from?: string): SkeinError {
+  const why =
+    from === undefined
+      ? `${to} already has this session with another nodeId`
+      : `it was created under another nodeId, ${from}`
+  return new SkeinError(
+    'ERR_SKEIN_SESSION_ENDED',
+    `the session to ${to} has ended: ${why}, so this outbox is a copy of that node's, or this node was renamed. The messages stay on disk. Open the outbox on the original node, and use another name here`,
+  )
+}
+
+function endedError(to: string, loss: SessionLoss): SkeinError {
+  const why = {
+    replaced: 'its receiver came back as a new incarnation',
+    left: 'its receiver has left',
+    quarantined: 'its receiver was removed',
+    refused: 'its receiver has seen later messages than this outbox, which must be an old copy',
+  }
+  const reason = loss in why ? why[loss as keyof typeof why] : 'it was closed'
+  return new SkeinError(
+    'ERR_SKEIN_SESSION_ENDED',
+    `the session to ${to} has ended: ${reason}. Any dropped messages were passed to onUndelivered. Open a new session`,
+  )
+}
+
+/** Dropped messages that no callback has received. */
+interface Loss {
+  readonly first: Pick<Undelivered, 'sequence' | 'topic' | 'reason'>
+  readonly count: number
+}
+
+interface Wait {
+  readonly upTo: number
+  readonly reportsLoss: boolean
+  loss: Loss | undefined
+  resolve(): void
+  reject(error: SkeinError): void
+}
+
+/** The pending calls of `flushed()`, and the losses that they must report. */
+class FlushWaits {
+  readonly #waits: Wait[] = []
+  /** The loss that no pending call covers. The next call reports it. */
+  #unreported: Loss | undefined
+
+  constructor(private readonly session: { readonly to: string }) {}
+
+  /** The last message that a call waits for. */
+  get upTo(): number | undefined {
+    return this.#waits.at(-1)?.upTo
+  }
+
+  /** With `reportsLoss` false, the call leaves every loss to the others. */
+  add(upTo: number, reportsLoss: boolean): Promise<void> {
+    return new Promise((resolve, reject) => {
+      this.#waits.push({
+        upTo,
+        loss: reportsLoss ? this.#unreported : undefined,
+        resolve,
+        reject,
+        reportsLoss,
+      })
+      if (reportsLoss) this.#unreported = undefined
+    })
+  }
+
+  noteLoss(messages: readonly Undelivered[]): void {
+    const reporting = this.#waits.filter(({ reportsLoss }) => reportsLoss)
+    for (const wait of reporting)
+      wait.loss = withMessages(
+        wait.loss,
+        messages.filter(({ sequence }) => sequence <= wait.upTo),
+      )
+    const coveredUpTo = reporting.at(-1)?.upTo ?? 0
+    this.#unreported = withMessages(
+      this.#unreported,
+      messages.filter(({ sequence }) => sequence > coveredUpTo),
+    )
+  }
+
+  /** Settles the calls whose messages have all left the outbox. */
+  settleUpTo(sequence: number): void {
+    while (this.#waits[0] !== undefined && this.#waits[0].upTo <= sequence) {
+      const { loss, resolve, reject } = this.#waits.shift()!
+      if (loss === undefined) resolve()
+      else reject(undeliveredError(this.session.to, loss))
+    }
+  }
+
+  rejectAll(error: SkeinError): void {
+    for (const { reject } of this.#waits.splice(0)) reject(error)
+  }
+}
+
+function withMessages(loss: Loss | undefined, messages: readonly Undelivered[]): Loss | undefined {
+  if (messages[0] === undefined) return loss
+  const { sequence, topic, reason } = loss?.first ?? messages[0]
+  return { first: { sequence, topic, reason }, count: (loss?.count ?? 0) + messages.length }
+}
+
+function undeliveredError(to: string, { first, count }: Loss): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_UNDELIVERED',
+    `the session to ${to} has given up ${count} message(s), first number ${first.sequence} of ${JSON.stringify(first.topic)} (${first.reason}). The session stays open. Pass onUndelivered to get such messages back`,
+  )
 }

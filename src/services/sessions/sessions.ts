@@ -1,13 +1,15 @@
 /** The session service of a node. It opens sessions, routes their frames, and runs one timer for all. */
-
 import { NO_UID, type Uid } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import { needsAction } from '../../base/options/default-logger.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { OneTimer } from '../../base/time/clock.js'
 import { type Deadline, DeadlineHeap } from '../../base/time/deadlines.js'
+import type { AnyMessageType } from '../../messaging/codecs/message-type.js'
 import { lossLogger } from '../../messaging/dead-letter-warnings.js'
+import { SESSION_TOPIC } from '../../messaging/dispatch/topics.js'
 import type { Sender } from '../../messaging/messaging.js'
+import { requestingTurn } from '../../messaging/turns/running-turn.js'
 import type { Storage } from '../storage/storage.js'
 import { ENTRY_OVERHEAD_BYTES_MAX } from './entries.js'
 import { type Ack, addAck, BATCH_HEAD_BYTES, FrameKind, readFrame } from './frames.js'
@@ -19,7 +21,6 @@ import type { MembershipListener, SessionPorts, Undelivered } from './ports.js'
 import type { ResumeAfter } from './receiver.js'
 import { SessionSegments } from './segments.js'
 import { ReliableSession, type Session, type SessionOwner, type SessionTarget } from './session.js'
-import { SessionHandle } from './session-handle.js'
 import { SessionOutbox } from './session-outbox.js'
 import { OutboxStore, readOutbox, type StoredOutbox } from './store.js'
 
@@ -356,4 +357,65 @@ export class Sessions implements SessionOwner, MembershipListener {
 
 function closedError(): SkeinError {
   return new SkeinError('ERR_SKEIN_CLOSED', 'this node is closed; no session was opened')
+}
+
+/** The session that the application gets. Its state refers to all other sessions, which a log of it must not show. */
+class SessionHandle implements Session {
+  readonly id: string
+  readonly #session: ReliableSession
+
+  constructor(session: ReliableSession) {
+    this.id = session.id
+    this.#session = session
+  }
+
+  get to(): string {
+    return this.#session.to
+  }
+
+  get waiting(): Session['waiting'] {
+    return this.#session.waiting
+  }
+
+  get sequence(): number {
+    return this.#session.sequence
+  }
+
+  get writableNeedDrain(): boolean {
+    return this.#session.writableNeedDrain
+  }
+
+  send(topic: string | AnyMessageType, value: unknown, extra?: unknown): boolean {
+    return this.#session.send(topic, value, extra)
+  }
+
+  drain(extra?: unknown): Promise<void> {
+    return this.#session.drain(extra)
+  }
+
+  flushed(extra?: unknown): Promise<void> {
+    return this.#afterSends(() => this.#session.flushed(extra))
+  }
+
+  stored(extra?: unknown): Promise<void> {
+    return this.#afterSends(() => this.#session.stored(extra))
+  }
+
+  moveTo(to: SessionTarget): Promise<void> {
+    return this.#afterSends(() => this.#session.moveTo(to))
+  }
+
+  close(): Promise<void> {
+    return this.#afterSends(() => this.#session.close())
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#afterSends(() => this.#session[Symbol.asyncDispose]())
+  }
+
+  /** The messages of a unit's handler enter the session only once its changes are saved. */
+  #afterSends(start: () => Promise<void>): Promise<void> {
+    const limits = () => ({ timeoutMs: Number.POSITIVE_INFINITY })
+    return requestingTurn()?.request({ to: this.#session, topic: SESSION_TOPIC, limits, start }) ?? start()
+  }
 }

@@ -1,6 +1,6 @@
 /**
  * Reads the live files from LevelDB's manifest. Other files may be leftovers of an interrupted compaction.
- * recovery.ts therefore checks only the live tables. seek-compaction.ts follows their levels and key ranges.
+ * recovery.ts therefore checks only the live tables. database.ts follows their levels and key ranges.
  */
 import { KEY_TRAILER_BYTES, TableReader } from './level-table.js'
 

@@ -5,7 +5,12 @@ import { type Address, formatAddress, placeholderAddress } from '../../base/addr
 import { DeadlineHeap } from '../../base/time/deadlines.js'
 import type { Hello } from '../../wire/hello.js'
 import { LocalHealth } from '../detectors/local-health.js'
-import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN, TRANSPORT_LIMITS } from '../limits.js'
+import {
+  CONTROL_LINK_LIMITS,
+  PROTOCOL_VERSION_MAX,
+  PROTOCOL_VERSION_MIN,
+  TRANSPORT_LIMITS,
+} from '../limits.js'
 import { checkSecrets } from '../option-checks.js'
 import type {
   BadInputReason,
@@ -19,7 +24,6 @@ import type {
 import { Authenticator, type EngineAuth } from './auth.js'
 import type { Connection } from './connection.js'
 import { createCounters } from './counters.js'
-import { DialTimeouts } from './dial-timeouts.js'
 import type { ConnectionId, DialProgress, Effect } from './io.js'
 
 export interface ControlPlaneOptions extends TransportOptions {
@@ -214,5 +218,58 @@ export class PlaneContext {
       ...(hasSystemLanes === true && { hasSystemLanes }),
       ...(nonce === undefined ? {} : { nonce }),
     }
+  }
+}
+
+const { dialGrowthMax, dialTimeoutMaxMs, dialMargin, unansweredConnectMaxMs } = CONTROL_LINK_LIMITS
+
+/**
+ * Adapts the connect timeout to each address, like `native/core/dial_timeouts.h`. It starts at
+ * `connectTimeoutMs`, doubles after a timeout, and follows the duration of the last handshake.
+ */
+export class DialTimeouts {
+  /** Only timeouts above the configured one are stored. They outlive the targets of on-demand dials. */
+  private readonly raisedTimeouts = new Map<string, number>()
+
+  constructor(private readonly baseMs: number) {}
+
+  /**
+   * Returns the time that a dial may take, including its lookup. `progress` is undefined on simulated
+   * sockets, which do not retransmit a SYN and so gain nothing from a longer connect.
+   */
+  allowedMs(address: string, isOpen: boolean, progress: DialProgress | undefined): number {
+    const timeoutMs = this.raisedTimeouts.get(address) ?? this.baseMs
+    if (progress === undefined) return isOpen ? timeoutMs : this.baseMs
+    const { lookupMs, connectMs, queuedMs = 0 } = progress
+    if (connectMs === undefined) return lookupMs + Math.min(timeoutMs, this.unansweredMaxMs)
+    return lookupMs + queuedMs + Math.max(timeoutMs, this.bounded(dialMargin * connectMs))
+  }
+
+  onTimeout(address: string, isOpen: boolean, progress: DialProgress | undefined): void {
+    const timeoutMs = this.raisedTimeouts.get(address) ?? this.baseMs
+    if (isOpen || progress?.connectMs !== undefined) this.set(address, 2 * timeoutMs)
+    else if (progress !== undefined) this.set(address, Math.max(timeoutMs, this.unansweredMaxMs))
+  }
+
+  onHandshake(address: string, tookMs: number): void {
+    this.set(address, dialMargin * tookMs)
+  }
+
+  /** TCP retransmits a SYN at growing intervals, so a longer wait would delay the end of a partition. */
+  private get unansweredMaxMs(): number {
+    return Math.max(this.baseMs, Math.min(2 * this.baseMs, unansweredConnectMaxMs))
+  }
+
+  private bounded(ms: number): number {
+    return Math.min(ms, dialGrowthMax * this.baseMs, dialTimeoutMaxMs)
+  }
+
+  private set(address: string, wantedMs: number): void {
+    const { raisedTimeouts } = this
+    const timeoutMs = this.bounded(wantedMs)
+    raisedTimeouts.delete(address)
+    if (timeoutMs <= this.baseMs) return
+    if (raisedTimeouts.size >= TRANSPORT_LIMITS.wantedPeersMax) raisedTimeouts.clear()
+    raisedTimeouts.set(address, timeoutMs)
   }
 }

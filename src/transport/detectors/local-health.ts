@@ -42,7 +42,7 @@ export class LocalHealth {
 
   /**
    * Returns the multiplier of the acceptable pause, from 1 to 3. For a link whose repeated delays have ended
-   * (`hasCalmed`, see `recurring-delays.ts`), only this process's own lateness counts.
+   * (`hasCalmed`, see `phi-sent.ts`), only this process's own lateness counts.
    */
   multiplier(nowMs: number, hasCalmed = false): number {
     return 1 + Math.min(this.decayed(hasCalmed ? this.ownStrain : this.strain, nowMs), STRAIN_MAX)

@@ -2,14 +2,14 @@
  * The `native` transport. Links, heartbeats and detection run on the addon's control thread, even while the
  * event loop is blocked. This file forwards commands and delivers events from the ring.
  */
-
 import { randomBytes } from 'node:crypto'
+import type { Socket } from 'node:net'
 import type { Address, Uid } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import { BadTlsOption } from '../bad-tls-option.js'
 import { cannotListen } from '../cannot-listen.js'
 import { checkMessage } from '../control/engine.js'
-import { NATIVE_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
+import { NATIVE_LIMITS, TRANSPORT_LIMITS, UNIX_LIMITS } from '../limits.js'
 import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
 import { LazyCertificate, Trust } from '../peer-certificate.js'
@@ -26,14 +26,14 @@ import type {
   TransportEvent,
   TransportOptions,
 } from '../transport.js'
+import type { UnixPorts } from '../unix/lane-move.js'
 import { LaneMover } from '../unix/lane-mover.js'
-import type { NativeHandle } from './addon.js'
+import type { Addon, NativeHandle } from './addon.js'
 import { DATA_LANES, QUARANTINE_REASONS, SEND_RESULTS } from './event-codes.js'
 import { EventDecoder, type LaneHandOver, type LifecycleEvent, type NativeEvent } from './event-decoder.js'
 import { LaneSockets } from './lane-sockets.js'
 import { loadAddon } from './load.js'
 import { invalidOption, toNativeOptions } from './native-options.js'
-import { nativeUnixPorts } from './unix-ports.js'
 
 type Sink = (batch: readonly TransportEvent[]) => void
 
@@ -283,4 +283,22 @@ class NativeTransport implements Transport {
     if (dialler === this.options.identity.uid)
       batch.push({ type: 'laneFailed', uid: peer.uid, lane, dial, reason: 'handshake' })
   }
+}
+
+/** Transfers Unix sockets from Node to the addon, which polls them like TCP lanes. */
+function nativeUnixPorts(addon: Addon): UnixPorts {
+  return {
+    adopt: (socket) => {
+      const index = addon.unix.adopt(descriptorOf(socket), UNIX_LIMITS.sendBufferBytes)
+      // This closes only Node's descriptor. The addon's duplicate keeps the connection open.
+      socket.destroy()
+      return LaneSockets.of(addon).at(index, true)
+    },
+    userAt: (socket) => addon.unix.userAt(descriptorOf(socket)),
+  }
+}
+
+/** Reads a private Node field. If it is missing, adoption fails and the lane stays on TCP. */
+function descriptorOf(socket: Socket): number {
+  return (socket as Socket & { _handle?: { fd?: number } | null })._handle?.fd ?? -1
 }

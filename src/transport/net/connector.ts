@@ -7,8 +7,7 @@ import { connect, isIP, type Socket } from 'node:net'
 import { devNull, networkInterfaces } from 'node:os'
 import type { Address } from '../../base/address.js'
 import type { DialFailure } from '../control/io.js'
-import { TRANSPORT_LIMITS } from '../limits.js'
-import { addBackgroundConnect } from './background-connects.js'
+import { NET_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { Resolver } from './resolver.js'
 import { dialFailure } from './socket-errors.js'
 
@@ -166,4 +165,37 @@ export function withNamedZone(host: string): string {
     // The process is out of file descriptors. Opening the socket reports that next.
     return host
   }
+}
+
+// Lets a process end although its transport without `listen` keeps dialling addresses that never answer. `unref`
+// does not apply to a pending connect, and the connects to several such addresses overlap without end. So when
+// they have kept the event loop alive for a while, all are interrupted for a moment, and then start again.
+
+/** Ends a pending connect, and returns a function that starts it again. */
+type Interrupt = () => () => void
+
+const pending = new Set<Interrupt>()
+let timer: NodeJS.Timeout | undefined
+
+/** Returns a function to call when the connect has ended. */
+function addBackgroundConnect(interrupt: Interrupt): () => void {
+  pending.add(interrupt)
+  timer ??= setTimeout(interruptAll, NET_LIMITS.backgroundConnectsMs).unref()
+  return () => {
+    if (!pending.delete(interrupt) || pending.size > 0) return
+    clearTimeout(timer)
+    timer = undefined
+  }
+}
+
+function interruptAll(): void {
+  const interrupts = [...pending]
+  pending.clear()
+  timer = undefined
+  const restarts = interrupts.map((interrupt) => interrupt())
+  const restartAll = () => {
+    for (const restart of restarts) restart()
+  }
+  // The sockets close at the end of this turn. The gap begins in the next, however long this one takes.
+  setImmediate(() => setImmediate(() => setTimeout(restartAll, NET_LIMITS.backgroundGapMs).unref()))
 }

@@ -3,15 +3,19 @@
  * sends no heartbeats and looks like a process pause. It cannot report stalls.
  */
 
-import { createServer, type Server, type Socket } from 'node:net'
+import { lookup } from 'node:dns/promises'
+import { once } from 'node:events'
+import { type AddressInfo, createServer, isIP, type Server, type Socket } from 'node:net'
 import { type Address, formatAddress, sameAddress, type Uid } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import type { Hello } from '../../wire/hello.js'
+import { cannotListen } from '../cannot-listen.js'
 import { ControlPlane } from '../control/control-plane.js'
 import { ControlDriver, type EventSink, type SocketEffect } from '../control/driver.js'
 import { advertisedAddress, EngineTransport } from '../control/engine-transport.js'
 import type { ConnectionId } from '../control/io.js'
 import type { LaneSocket } from '../lane-socket.js'
+import { TRANSPORT_LIMITS } from '../limits.js'
 import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
 import { LazyCertificate, Trust } from '../peer-certificate.js'
@@ -24,9 +28,7 @@ import type {
   TransportOptions,
 } from '../transport.js'
 import { LaneMover } from '../unix/lane-mover.js'
-import { bindServer } from './bind-server.js'
-import { KEEP_ALIVE, type Route } from './connector.js'
-import { LoopTimer } from './loop-timer.js'
+import { KEEP_ALIVE, type Route, withNamedZone } from './connector.js'
 import { MutualTls } from './mutual-tls.js'
 import { NetLaneSocket } from './net-lane-socket.js'
 import { NetSocket, remoteOf, type SocketEvents } from './net-socket.js'
@@ -261,5 +263,100 @@ class NetTransport extends EngineTransport {
         driver.socketInput({ type: 'closed', connection: id, how })
       },
     }
+  }
+}
+
+// Binds a `node:net` server, choosing the address as `native/io/listener.cc` does.
+
+/**
+ * Errors after which the next address is tried. EADDRINUSE is not one: peers that dial the name would reach
+ * the other process.
+ */
+const ADDRESS_NOT_LOCAL = new Set(['EADDRNOTAVAIL', 'EAFNOSUPPORT'])
+
+/** Binds and listens; resolves with the bound address, rejects with `ERR_SKEIN_BIND`. */
+async function bindServer(server: Server, listen: Address): Promise<Address> {
+  try {
+    await listenOnFirst(server, await hostsOf(listen), listen.port)
+  } catch (cause) {
+    throw cannotListen(listen, (cause as Error).message, cause)
+  }
+  // An accept that fails (out of descriptors) loses that connection; its dialler tries again.
+  server.on('error', () => {})
+  const { address, port } = server.address() as AddressInfo
+  return { host: address, port }
+}
+
+async function hostsOf(listen: Address): Promise<readonly string[]> {
+  const { host } = listen
+  // `::` is dual-stack, so fall back to IPv4 on a kernel without IPv6.
+  if (sameAddress(listen, { ...listen, host: '::' })) return [host, '0.0.0.0']
+  if (isIP(host) !== 0) return [withNamedZone(host)]
+  return (await lookup(host, { all: true, verbatim: true })).map(({ address }) => address)
+}
+
+async function listenOnFirst(server: Server, hosts: readonly string[], port: number): Promise<void> {
+  const backlog = TRANSPORT_LIMITS.listenBacklog
+  for (const [at, host] of hosts.entries()) {
+    try {
+      // `exclusive`: under `node:cluster` two workers must not share one incarnation's address.
+      await once(server.listen({ host, port, backlog, exclusive: true }), 'listening')
+      return
+    } catch (error) {
+      if (at === hosts.length - 1 || !ADDRESS_NOT_LOCAL.has((error as NodeJS.ErrnoException).code ?? ''))
+        throw error
+    }
+  }
+}
+
+/**
+ * A timer that fires only after the event loop has polled its sockets, so that no deadline overtakes data
+ * that has already arrived.
+ */
+export class LoopTimer {
+  private wantedAtMs = Number.POSITIVE_INFINITY
+  private timeout: NodeJS.Timeout | undefined
+  private timeoutAtMs = Number.POSITIVE_INFINITY
+  private immediate: NodeJS.Immediate | undefined
+
+  constructor(
+    private readonly onDue: () => void,
+    private readonly keepsAlive = true,
+  ) {}
+
+  /**
+   * Sets the due time, or disarms for undefined. For a later time, the running timer rearms when it fires.
+   */
+  arm(atMs: number | undefined): void {
+    this.wantedAtMs = atMs ?? Number.POSITIVE_INFINITY
+    if (atMs === undefined) this.disarm()
+    else if (this.immediate === undefined && atMs < this.timeoutAtMs) this.set(atMs)
+  }
+
+  private disarm(): void {
+    clearTimeout(this.timeout)
+    clearImmediate(this.immediate)
+    this.timeoutAtMs = Number.POSITIVE_INFINITY
+    this.timeout = undefined
+    this.immediate = undefined
+  }
+
+  private set(atMs: number): void {
+    clearTimeout(this.timeout)
+    this.timeoutAtMs = atMs
+    const delayMs = atMs - performance.now()
+    if (delayMs <= 0) this.afterPoll()
+    else this.timeout = setTimeout(() => this.afterPoll(), Math.ceil(delayMs))
+    if (!this.keepsAlive) this.timeout?.unref()
+  }
+
+  /** Defers the callback with `setImmediate`, which runs after the event loop's poll phase. */
+  private afterPoll(): void {
+    this.immediate = setImmediate(() => {
+      this.immediate = undefined
+      this.timeoutAtMs = Number.POSITIVE_INFINITY
+      if (this.wantedAtMs > performance.now()) this.arm(this.wantedAtMs)
+      else this.onDue()
+    })
   }
 }

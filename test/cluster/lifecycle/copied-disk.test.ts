@@ -1,6 +1,6 @@
 /** F5: a copied `dataDir`, and the moves that resemble one. */
 import { expect, it } from 'vitest'
-import { isCopy } from '../../../src/cluster/founding/copied-disk.js'
+import { isCopy } from '../../../src/cluster/join-as-member.js'
 import { keepMajority } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 

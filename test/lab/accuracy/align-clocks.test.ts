@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { sentOnObserversClock } from '../../../src/lab/accuracy/replay/align-clocks.js'
+import { sentOnObserversClock } from '../../../src/lab/accuracy/replay/beats.js'
 import type { LinkTrace } from '../../../src/lab/accuracy/trace/trace.js'
 
 it('finds the offset although the second half of the trace is lost', () => {

@@ -2,12 +2,11 @@
 import { describe, expect, it } from 'vitest'
 import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
 import { inputOf, settingsAnswer } from '../../../src/lab/accuracy/conclusion/settings-answer.js'
-import { edgeOutageNotes, withEndedOutage } from '../../../src/lab/accuracy/replay/edge-outages.js'
+import { edgeOutageNotes, recommend, withEndedOutage } from '../../../src/lab/accuracy/replay/engine.js'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
-import { recommend } from '../../../src/lab/accuracy/replay/recommend.js'
 import type { Recommendation } from '../../../src/lab/accuracy/result.js'
 import { LinkBuilder } from '../../../src/lab/accuracy/trace/trace.js'
-import { sentenceLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
+import { sentenceLines } from '../../../src/lab/commands/accuracy/accuracy.js'
 import { result } from './fixed-results.js'
 
 describe('the conclusion', () => {

@@ -1,7 +1,6 @@
 import { describe, expect, test } from 'vitest'
 import { createRandom } from '../../../src/base/time/random.js'
-import { detectionFigures } from '../../../src/lab/accuracy/figures.js'
-import { meanInterval, mistakesInterval } from '../../../src/lab/accuracy/replay/confidence.js'
+import { detectionFigures, meanInterval, mistakesInterval } from '../../../src/lab/accuracy/figures.js'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
 import { sweep } from '../../../src/lab/accuracy/replay/sweep.js'
 import type { LinkTrace } from '../../../src/lab/accuracy/trace/trace.js'

@@ -9,8 +9,8 @@ import { resultJson } from '../../../src/lab/accuracy/result-json.js'
 import { SHIPPED } from '../../../src/lab/accuracy/scenarios.js'
 import { panelsOf } from '../../../src/lab/accuracy/summary/panel.js'
 import { winnerOf } from '../../../src/lab/accuracy/summary/standing.js'
-import { conclusionLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
-import { overviewLines } from '../../../src/lab/commands/accuracy/overview-table.js'
+import { conclusionLines } from '../../../src/lab/commands/accuracy/accuracy.js'
+import { overviewLines } from '../../../src/lab/commands/accuracy/results-table.js'
 import { result } from './fixed-results.js'
 
 const SEEDS = Array.from({ length: 60 }, (_, seed) => seed + 1)

@@ -5,7 +5,7 @@ import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { constants, gzipSync } from 'node:zlib'
 import { expect, onTestFinished, test } from 'vitest'
-import { traceCsv } from '../../../src/lab/accuracy/trace/trace-csv.js'
+import { traceCsv } from '../../../src/lab/accuracy/trace/encode-trace.js'
 import { readTraceFile } from '../../../src/lab/accuracy/trace/trace-file.js'
 import { folderForFile } from '../../support/folders.js'
 

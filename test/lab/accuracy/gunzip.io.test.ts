@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream'
 import { constants, gzipSync } from 'node:zlib'
 import { expect, test } from 'vitest'
-import { gunzipped } from '../../../src/lab/accuracy/trace/gunzip.js'
+import { gunzipped } from '../../../src/lab/accuracy/trace/trace-file.js'
 
 test.each([1, 50_000])('yields all %i lines before it reports the missing end', async (lines) => {
   const text = 'a line\n'.repeat(lines)

@@ -6,7 +6,7 @@ import {
   REFERENCE_CURVES,
 } from '../../../bench/membership/accuracy/reference-points.mjs'
 import { prepareTrace } from '../../../src/lab/accuracy/replay/prepared-trace.js'
-import { recordedLinks } from '../../../src/lab/accuracy/replay/recorded.js'
+import { recordedLinks } from '../../../src/lab/accuracy/replay/scenarios.js'
 import { type DetectorSettings, detectorNamed } from '../../../src/lab/detectors/catalogue.js'
 
 const SAMPLE: Readonly<Record<string, (point: { tdMs?: number; threshold?: number }) => boolean>> = {

@@ -9,8 +9,8 @@ import {
   replayTrace,
 } from '../../../src/lab/accuracy/replay/engine.js'
 import { freshnessPoints } from '../../../src/lab/accuracy/replay/freshness.js'
-import { nativeDetector } from '../../../src/lab/accuracy/replay/native-replay.js'
 import { REPLAY_SCENARIOS } from '../../../src/lab/accuracy/replay/scenarios.js'
+import { nativeDetector } from '../../../src/lab/accuracy/replay/sweep.js'
 import type { AccuracyResult, EngineOptions, Reporter } from '../../../src/lab/accuracy/result.js'
 import { SCENARIOS } from '../../../src/lab/accuracy/scenarios.js'
 import { wideArea } from '../../../src/lab/accuracy/trace/delay.js'

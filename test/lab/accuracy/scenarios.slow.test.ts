@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { FULL_RUNS } from '../../../src/lab/accuracy/live/runs.js'
-import { experimentsOf } from '../../../src/lab/accuracy/protocols/experiments.js'
+import { experimentsOf } from '../../../src/lab/accuracy/protocols/engine.js'
 import { REPLAY_SCENARIOS } from '../../../src/lab/accuracy/replay/scenarios.js'
 import { SCENARIOS } from '../../../src/lab/accuracy/scenarios.js'
 

@@ -6,7 +6,7 @@ import { runExperiment, type Setting } from '../../../src/lab/accuracy/protocols
 import { shipped } from '../../../src/lab/accuracy/protocols/experiments/shipped.js'
 import { AT_EQUAL_TIME, QUIET_SKEIN, SHIPPED_SYSTEMS } from '../../../src/lab/accuracy/protocols/protocols.js'
 import { SHIPPED, type ShippedCondition } from '../../../src/lab/accuracy/scenarios.js'
-import { conclusionLines } from '../../../src/lab/commands/accuracy/conclusion-lines.js'
+import { conclusionLines } from '../../../src/lab/commands/accuracy/accuracy.js'
 import { result } from './fixed-results.js'
 
 describe('the models', () => {

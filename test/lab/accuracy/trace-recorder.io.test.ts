@@ -1,8 +1,8 @@
 import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import type { BeatEvent } from '../../../src/cluster/diagnostics/heartbeat-recorder.js'
+import { type BeatBatch, TraceRecorder } from '../../../src/lab/accuracy/trace/encode-trace.js'
 import { readTraceFile, TraceWriter } from '../../../src/lab/accuracy/trace/trace-file.js'
-import { type BeatBatch, TraceRecorder } from '../../../src/lab/accuracy/trace/trace-recorder.js'
 import { folderForTest } from '../../support/folders.js'
 
 const HEADER = { title: 'test', recordedBy: 'skein', recordedAt: '2026-01-01T00:00:00Z' }

@@ -1,8 +1,8 @@
 /** The distributions under the detectors, against values computed with 50 digits. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { normalTailInverse, normalTailLn } from '../../../src/lab/detectors/normal-tail.js'
-import { inverseShape, lnGamma } from '../../../src/lab/detectors/weibull-shape.js'
+import { normalTailInverse, normalTailLn } from '../../../src/lab/detectors/phi-normal.js'
+import { inverseShape, lnGamma } from '../../../src/lab/detectors/weibull.js'
 
 function expectClose(actual: number, expected: number, relative: number): void {
   expect(Math.abs(actual - expected)).toBeLessThanOrEqual(relative * Math.abs(expected))

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { SortedWindow } from '../../../src/lab/detectors/sorted-window.js'
+import { SortedWindow } from '../../../src/lab/detectors/histogram.js'
 import { SampleWindow } from '../../../src/transport/detectors/sample-window.js'
 
 const SAMPLES = fc.array(fc.integer({ min: 0, max: 50 }), { minLength: 1, maxLength: 100 })

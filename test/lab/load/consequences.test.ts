@@ -1,9 +1,9 @@
 /** Unit ownership, downings, clock offsets and packet rules in load tests. */
 import { describe, expect, it } from 'vitest'
 import { ruleLines } from '../../../src/lab/live/port-filter.js'
-import { ClockComparison } from '../../../src/lab/load/machines/clock-comparison.js'
-import { downingsSince } from '../../../src/lab/load/work/downings.js'
+import { ClockComparison } from '../../../src/lab/load/machines/coordinator.js'
 import type { NodeEvent } from '../../../src/lab/load/work/journal.js'
+import { downingsSince } from '../../../src/lab/load/work/ledger.js'
 import { type ProcessSignal, unitFigures } from '../../../src/lab/load/work/owners.js'
 
 const of = (uid: string, atMs: number) => ({ uid, nodeId: uid[0]!, atMs })

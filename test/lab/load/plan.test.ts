@@ -3,8 +3,8 @@ import { describe, expect, it } from 'vitest'
 import { isSkeinError } from '../../../src/base/errors.js'
 import { type Capacity, checkCapacity, NEEDS, processesNeeded } from '../../../src/lab/load/capacity.js'
 import { addedProcesses, layOut, seedsIn } from '../../../src/lab/load/layout.js'
+import { checkRoles, nodeIndexesOf } from '../../../src/lab/load/load.js'
 import { readScenarios, SCENARIO_USAGES } from '../../../src/lab/load/scenarios.js'
-import { checkRoles, nodeIndexesOf } from '../../../src/lab/load/targets.js'
 
 const ROOM: Capacity = { descriptors: 20_000, memoryMiB: 20_000 }
 

@@ -1,7 +1,7 @@
 /** Q1, Q3, Q5, Q7, M1 and M2 of docs/internals/membership-protocol.md: what the leader does in a step. */
 import { describe, expect, it } from 'vitest'
 import { prepareShutdown } from '../../../src/membership/convergence/cluster-shutdown.js'
-import { LocalMembers } from '../../../src/membership/data-centers/local-members.js'
+import { LocalMembers } from '../../../src/membership/data-centers/data-centers.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { staticQuorum } from '../../../src/membership/downing/strategies/static-quorum.js'
 import { compareMemberEntries } from '../../../src/membership/state/entry-order.js'

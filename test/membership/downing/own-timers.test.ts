@@ -1,7 +1,7 @@
 /** Q6 of docs/internals/membership-protocol.md: each absentee has its own timer. `stableAfterMs` is 5 s. */
 import { expect, it } from 'vitest'
 import { DowningDriver } from '../../../src/membership/downing/driver.js'
-import { IsolatedLeaver } from '../../../src/membership/fencing/isolated-leaver.js'
+import { IsolatedLeaver } from '../../../src/membership/fencing/self-fence.js'
 import { Leaving } from '../../../src/membership/leave/leaving.js'
 import { SILENT_LEAVER } from '../../../src/membership/state/member-status.js'
 import { peer, range, type Setup, uid } from '../scene.js'

@@ -1,7 +1,7 @@
 /** Runs every situation and timeline of `vectors.json` through the code behind `skein decide`. */
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { type DecideLine, decideFile } from '../../../src/cli/decide/decide-file.js'
+import { type DecideLine, decideFile } from '../../../src/cli/decide/decide-command.js'
 
 interface Vector {
   readonly id: string

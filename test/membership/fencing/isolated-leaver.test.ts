@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { leaseMajorityRule } from '../../../src/membership/downing/strategies/lease-majority.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
-import { IsolatedLeaver } from '../../../src/membership/fencing/isolated-leaver.js'
+import { IsolatedLeaver } from '../../../src/membership/fencing/self-fence.js'
 import { peer, Scene, type Setup } from '../scene.js'
 
 /** Node 3 of three has begun to leave, and node 1 leads. */

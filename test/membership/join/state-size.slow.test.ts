@@ -1,7 +1,6 @@
 /** A welcome is one message. A member refuses a joiner that it could not welcome. */
 import { expect, it } from 'vitest'
-import { Admission } from '../../../src/membership/join/admission.js'
-import { StateSize } from '../../../src/membership/join/state-size.js'
+import { Admission, StateSize } from '../../../src/membership/join/admission.js'
 import { CORE_LIMITS } from '../../../src/membership/model/limits.js'
 import type { Message } from '../../../src/membership/model/messages.js'
 import type { JoinRequest, MemberEntry, Metadata } from '../../../src/membership/model/model.js'

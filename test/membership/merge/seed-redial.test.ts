@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { SeedRedial } from '../../../src/membership/merge/seed-redial.js'
+import { SeedRedial } from '../../../src/membership/merge/cluster-search.js'
 import { at, Scene, type Setup } from '../scene.js'
 
 /** Nodes 1 and 2 are members. Of the other addresses, only 9 answers. */

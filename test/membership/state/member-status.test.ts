@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
+import { goOnWithout, missingQuorumWarning } from '../../../src/membership/commands.js'
 import { leaseMajorityRule } from '../../../src/membership/downing/strategies/lease-majority.js'
 import { manual } from '../../../src/membership/downing/strategies/manual.js'
-import { goOnWithout, missingQuorumWarning } from '../../../src/membership/merge/force-new-cluster.js'
 import { sameView } from '../../../src/membership/quorum/view-digest.js'
 import { isSameCluster, mergeLineages, shouldYield } from '../../../src/membership/state/lineage.js'
 import { delta, entry, numberOf, range, Scene, uid } from '../scene.js'

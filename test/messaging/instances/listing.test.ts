@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { aggregateDiscovery } from '../../../src/discovery/aggregate.js'
 import { type EndpointNotes, withNotes } from '../../../src/discovery/endpoint-notes.js'
-import { contactPointsOf, type EndpointSlice } from '../../../src/discovery/kubernetes-slices.js'
+import { contactPointsOf, type EndpointSlice } from '../../../src/discovery/kubernetes.js'
 import { errorOf } from '../../support/errors.js'
 import { addressOf, Directory, namesOf, World, work } from './world.js'
 

@@ -9,7 +9,7 @@ import {
   tooManyRequests,
 } from '../../../src/messaging/failures.js'
 import { MESSAGING_LIMITS } from '../../../src/messaging/limits.js'
-import { tooManyPeers } from '../../../src/transport/data/peer-errors.js'
+import { tooManyPeers } from '../../../src/transport/data/data-plane.js'
 import { FailureCode } from '../../../src/wire/data-frame.js'
 
 const PEER = { uid: '1', nodeId: 'n', address: { host: '10.0.0.1', port: 1 } }

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type { InboundContext } from '../../../src/messaging/message-context.js'
-import { RunningRequests } from '../../../src/messaging/requests/running-requests.js'
+import { RunningRequests } from '../../../src/messaging/requests/inbound-requests.js'
 
 const IDS = [0, 1, 0xffff].flatMap((slot) => [0, 1, 0xffff].map((uses) => uses * 0x10000 + slot))
 

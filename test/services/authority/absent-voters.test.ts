@@ -1,6 +1,6 @@
 /** F5: which voters of a stored record a node with new seeds keeps dialling. */
 import { expect, test } from 'vitest'
-import { AbsentVoters } from '../../../src/services/authority/absent-voters.js'
+import { AbsentVoters } from '../../../src/services/authority/driver.js'
 import type { AuthorityRecord, Voter } from '../../../src/services/authority/protocol/record.js'
 import { aMember } from '../../support/members.js'
 

@@ -1,7 +1,7 @@
 /** The choice of neighbours, and the anti-entropy schedule. */
 import { expect, it } from 'vitest'
 import { ringPosition } from '../../../src/base/hash.js'
-import { neighboursOf } from '../../../src/services/directory/neighbours.js'
+import { neighboursOf } from '../../../src/services/directory/replica.js'
 import { SyncSchedule } from '../../../src/services/directory/sync-schedule.js'
 import { uidOf } from '../../support/members.js'
 

@@ -1,8 +1,12 @@
 /** Ownership of nodeIds, and the records of former members. */
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import { LiveDirectory } from '../../../src/services/directory/live-directory.js'
-import { isProven, proofOf } from '../../../src/services/directory/node-key.js'
-import { NodeRegistry, type RegistrySettings } from '../../../src/services/directory/node-registry.js'
+import {
+  isProven,
+  NodeRegistry,
+  proofOf,
+  type RegistrySettings,
+} from '../../../src/services/directory/node-registry.js'
 import { uidOf } from '../../support/members.js'
 import { memberOf, stagedNode } from './staged-node.js'
 

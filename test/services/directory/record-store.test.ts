@@ -1,6 +1,6 @@
 /** The directory on a disk that is slow, or refuses. */
 import { afterEach, expect, it, vi } from 'vitest'
-import { RecordStore } from '../../../src/services/directory/record-store.js'
+import { RecordStore } from '../../../src/services/directory/live-directory.js'
 import { isSettled, settle, turnstile } from '../sessions/promises.js'
 import { MemoryPart } from '../sessions/world.js'
 import { carried } from './records.js'

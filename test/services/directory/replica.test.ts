@@ -2,9 +2,8 @@
 import { describe, expect, it } from 'vitest'
 import type { JsonValue } from '../../../src/services/directory/directory.js'
 import { DIRECTORY_LIMITS } from '../../../src/services/directory/limits.js'
-import { neighboursOf } from '../../../src/services/directory/neighbours.js'
 import { entryOf } from '../../../src/services/directory/record.js'
-import { Replica } from '../../../src/services/directory/replica.js'
+import { neighboursOf, Replica } from '../../../src/services/directory/replica.js'
 import type {
   DirectoryMessage,
   ReplicaEffect,

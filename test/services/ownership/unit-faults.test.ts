@@ -2,8 +2,8 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { z } from 'zod'
 import { type Cluster, dispatch, message, on } from '../../../src/node/index.js'
+import { UNITS } from '../../../src/operate/metrics/catalogue.js'
 import { MeteredMember } from '../../../src/operate/metrics/reading.js'
-import { UNITS } from '../../../src/operate/metrics/units.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const pay = message<string, void>('pay')

@@ -1,7 +1,6 @@
 /** The standby rules B1 to B3, with the real state machines under random elections, losses and delays. */
 import { expect, test, vi } from 'vitest'
 import { createRandom } from '../../../src/base/time/random.js'
-import type { Place } from '../../../src/services/standby/protocol/choice.js'
 import { CopyStore } from '../../../src/services/standby/protocol/copy-store.js'
 import {
   type Answer,
@@ -11,6 +10,7 @@ import {
   STANDBY_LIMITS,
   type StandbyEffect,
 } from '../../../src/services/standby/protocol/messages.js'
+import type { Place } from '../../../src/services/standby/protocol/primary.js'
 import { Primary } from '../../../src/services/standby/protocol/primary.js'
 
 const PLACES: readonly Place[] = ['a', 'b', 'c', 'd'].map((uid, index) => ({

@@ -1,8 +1,8 @@
 /** Fencing tokens rise, and do not run ahead of the clock (T1). */
 import { describe, expect, test } from 'vitest'
-import { ceilingAbove, floorAfter, floorAt } from '../../../src/services/locks/token-ceiling.js'
+import { ceilingAbove, floorAfter, floorAt } from '../../../src/services/locks/table-server.js'
+import { UnitTokens } from '../../../src/services/units/allocation/coordinator.js'
 import { termAt, termOf, termStart } from '../../../src/services/units/allocation/fencing-token.js'
-import { UnitTokens } from '../../../src/services/units/allocation/unit-tokens.js'
 import { START_DATE_MS, testCluster } from '../../support/test-cluster.js'
 
 const DATE_MS = Date.UTC(2027, 0, 1, 0, 0, 0, 400)

@@ -4,7 +4,7 @@ import { manual } from '../../../src/membership/downing/strategies/manual.js'
 import { Authority, type LeaseUser } from '../../../src/services/authority/authority.js'
 import type { AuthorityRecord } from '../../../src/services/authority/protocol/record.js'
 import { Coordination } from '../../../src/services/coordination/coordination.js'
-import { UnitTokens } from '../../../src/services/units/allocation/unit-tokens.js'
+import { UnitTokens } from '../../../src/services/units/allocation/coordinator.js'
 import type { ScriptedNode } from './scripted-node.js'
 
 const VIEW_EVENTS = ['memberUp', 'memberLeft', 'memberRemoved', 'rejoining'] as const

@@ -1,6 +1,6 @@
 /** T1: when an assignment waits for the wall clock. */
 import { expect, test } from 'vitest'
-import { UnitTokens } from '../../../src/services/units/allocation/unit-tokens.js'
+import { UnitTokens } from '../../../src/services/units/allocation/coordinator.js'
 
 const DATE_MS = 1_800_000_000_000
 const aheadBy = (seconds: number) =>

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { LaneSocket } from '../../../src/transport/lane-socket.js'
-import { TcpLeg } from '../../../src/transport/unix/tcp-leg.js'
+import { TcpLeg } from '../../../src/transport/unix/lane-move.js'
 
 const ignore = () => {}
 const legOf = (socket: Partial<LaneSocket>): LaneSocket =>

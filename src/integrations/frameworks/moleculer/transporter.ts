@@ -3,7 +3,6 @@
  * nodeID in the cluster's registry, and `brokers.ts` maps nodeIDs to members. Packets go directly to those
  * members, in order.
  */
-
 import type { Uid } from '../../../base/address.js'
 import { SkeinError } from '../../../base/errors.js'
 import { text } from '../../../base/options/checks.js'
@@ -16,7 +15,6 @@ import { type ClusterSource, isClusterSource } from '../cluster-option.js'
 import { FRAMEWORK_LIMITS as LIMITS } from '../limits.js'
 import { receivePackets, sendPacket } from '../packets.js'
 import { KnownBrokers } from './brokers.js'
-import { decodeBrokerFrame, encodeBrokerFrame } from './frame.js'
 import { Errors, Transporters } from './library.js'
 
 type Base = InstanceType<typeof Transporters.Base>
@@ -259,4 +257,42 @@ export class SkeinTransporter extends Transporters.Base {
   #noteLoss(uid: Uid): void {
     for (const broker of this.#brokers.all.values()) if (broker.uid === uid) broker.mayHaveMissedPacket = true
   }
+}
+
+// The wire format of a moleculer packet: its command, the sender's CPU load and nodeID, and the serialized
+// data.
+
+/** The index is the wire value, so append only. */
+const COMMANDS = ['EVENT', 'REQ', 'RES', 'DISCOVER', 'INFO', 'DISCONNECT', 'HEARTBEAT', 'PING', 'PONG']
+const HEAD_BYTES = 3
+
+interface BrokerFrame {
+  readonly command: string
+  /** CPU load in percent. */
+  readonly cpu: number
+  readonly nodeID: string
+  readonly data: Buffer
+}
+
+function encodeBrokerFrame(command: string, cpu: number, nodeID: Buffer, data: Buffer): Buffer {
+  const number = COMMANDS.indexOf(command)
+  if (number < 0) throw new RangeError(`moleculer has no packet ${JSON.stringify(command)}; nothing was sent`)
+  const frame = Buffer.allocUnsafe(HEAD_BYTES + nodeID.length + data.length)
+  frame[0] = number
+  frame[1] = cpu
+  frame[2] = nodeID.length
+  frame.set(nodeID, HEAD_BYTES)
+  frame.set(data, HEAD_BYTES + nodeID.length)
+  return frame
+}
+
+/** Decodes a copy of `bytes`, because serializers and middlewares retain their input. */
+function decodeBrokerFrame(bytes: Uint8Array): BrokerFrame {
+  const frame = Buffer.from(bytes)
+  const command = COMMANDS[frame[0]!]
+  const dataAt = HEAD_BYTES + frame[2]!
+  if (command === undefined || !(dataAt <= frame.length))
+    throw new RangeError('ignored a message that is not a moleculer packet')
+  const nodeID = frame.toString('utf8', HEAD_BYTES, dataAt)
+  return { command, cpu: frame[1]!, nodeID, data: frame.subarray(dataAt) }
 }

@@ -4,7 +4,17 @@ import { customExperiments } from '../custom/clusters.js'
 import type { Engine } from '../result.js'
 import { SHIPPED } from '../scenarios.js'
 import { type Experiment, runExperiment, type Setting } from './experiment.js'
-import { experimentsOf } from './experiments.js'
+import { crashes, deployment, neverReading, quiet, rack, restarts } from './experiments/crashes.js'
+import { badLink, flapping, heavyLoss, randomLoss, wideArea } from './experiments/links.js'
+import { shipped } from './experiments/shipped.js'
+import {
+  deadLoops,
+  jumpingClocks,
+  observerStalls,
+  overloadedHost,
+  senderStalls,
+  starvation,
+} from './experiments/stalls.js'
 import { AT_EQUAL_TIME, PROTOCOLS, QUIET_SKEIN, SHIPPED_SYSTEMS, SKEIN, skeinWithout } from './protocols.js'
 
 export const protocolEngine: Engine = async (options, reporter) => {
@@ -61,4 +71,28 @@ function settingsOf(
     ...(fastRuns > 0 ? [{ protocol: SKEIN, intervalMs: FAST_INTERVAL_MS, runs: fastRuns }] : []),
     ...parts.map((without) => ({ protocol: skeinWithout(without), intervalMs: SKEIN.intervalMs, without })),
   ]
+}
+
+/** Lists the experiments of engine B (simulated protocols), in their quick or full form. */
+export function experimentsOf(quick: boolean): readonly Experiment[] {
+  return [
+    quiet,
+    wideArea,
+    randomLoss,
+    senderStalls,
+    observerStalls,
+    starvation,
+    overloadedHost,
+    badLink,
+    flapping,
+    heavyLoss,
+    crashes,
+    jumpingClocks,
+    rack,
+    restarts,
+    deployment,
+    neverReading,
+    deadLoops,
+    shipped,
+  ].flatMap((experiments) => experiments(quick))
 }

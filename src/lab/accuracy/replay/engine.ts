@@ -3,20 +3,21 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { SkeinError } from '../../../base/errors.js'
 import { mix } from '../../../base/hash.js'
 import { createRandom, forkRandom } from '../../../base/time/random.js'
+import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
 import { DETECTORS, detectorNamed } from '../../detectors/catalogue.js'
 import { customLinks } from '../custom/links.js'
-import type { Engine, EngineOptions, Reporter } from '../result.js'
+import type { AccuracyResult, Engine, EngineOptions, Recommendation, Reporter } from '../result.js'
+import { detectionMs, usableSettings } from '../summary/curve.js'
+import { timeText } from '../summary/format.js'
 import { groupBy } from '../summary/group.js'
+import { EQUAL_TIMES } from '../summary/paired.js'
 import type { LinkTrace } from '../trace/trace.js'
 import { type ReadTraceOptions, readTraceFile } from '../trace/trace-file.js'
 import { type Candidate, candidatesOf, type Selection } from './candidates.js'
-import { edgeOutageNotes, withEndedOutage } from './edge-outages.js'
-import { withEqualTimes } from './equal-times.js'
 import { subtractedPauses } from './observer-clock.js'
-import { prepareTrace } from './prepared-trace.js'
-import { recommend } from './recommend.js'
+import { BLOCKS, type PreparedTrace, prepareTrace } from './prepared-trace.js'
 import { REPLAY_SCENARIOS, type ReplayCase, type ReplayScenario } from './scenarios.js'
-import { sweep } from './sweep.js'
+import { qualityOf, sweep } from './sweep.js'
 
 /** A quick run uses this share of the heartbeats, and every third threshold of a built-in detector. */
 const QUICK_SHARE = 0.05
@@ -138,4 +139,148 @@ function thresholdsOf(entry: Candidate, intervalMs: number, { quick }: EngineOpt
   return quick && entry.module === undefined
     ? all.filter((value, index) => index % QUICK_THRESHOLDS_EVERY === 0 || value === defaultThreshold)
     : all
+}
+
+// Handles the outages at the start and at the end of a recording of probes. A replay covers only the time
+// between two arrivals, so it would miss them.
+
+/** Fewer consecutive losses are no outage. The last probe may merely have been on its way. */
+const OUTAGE_BEATS_MIN = 3
+
+/** Ends a final outage at the earliest possible time, with a reply to the next probe. */
+export function withEndedOutage(link: LinkTrace): LinkTrace {
+  if (lostAtEnd(link) < OUTAGE_BEATS_MIN) return link
+  const last = link.arrivedMs.findLastIndex(Number.isFinite)
+  const nextMs = link.sentMs.at(-1)! + link.intervalMs
+  return {
+    ...link,
+    sentMs: appended(link.sentMs, nextMs),
+    arrivedMs: appended(link.arrivedMs, nextMs + link.arrivedMs[last]! - link.sentMs[last]!),
+  }
+}
+
+export function edgeOutageNotes(links: readonly LinkTrace[]): string[] {
+  const note = (verb: string, lostOf: (link: LinkTrace) => number, treatment: string): string[] => {
+    const outages = links.filter((link) => lostOf(link) >= OUTAGE_BEATS_MIN)
+    if (outages.length === 0) return []
+    const longest = timeText(Math.max(...outages.map((link) => lostOf(link) * link.intervalMs)))
+    return outages.length === 1
+      ? [`A recording ${verb}s in an outage of at least ${longest}. ${treatment}`]
+      : [
+          `${outages.length} recordings ${verb} in an outage, the longest of at least ${longest}. ${treatment}`,
+        ]
+  }
+  return [
+    ...note(
+      'begin',
+      lostAtStart,
+      'The replay omits that time, because a detector starts with the first reply.',
+    ),
+    ...note('end', lostAtEnd, 'The replay assumes that the peer was alive and answered the next probe.'),
+  ]
+}
+
+function lostAtStart({ arrivedMs }: LinkTrace): number {
+  const first = arrivedMs.findIndex(Number.isFinite)
+  return first < 0 ? arrivedMs.length : first
+}
+
+/** A link without any reply counts only for `lostAtStart`. */
+function lostAtEnd({ arrivedMs }: LinkTrace): number {
+  const last = arrivedMs.findLastIndex(Number.isFinite)
+  return last < 0 ? 0 : arrivedMs.length - 1 - last
+}
+
+function appended(values: Float64Array, value: number): Float64Array {
+  const all = new Float64Array(values.length + 1).fill(value)
+  all.set(values)
+  return all
+}
+
+// Counts false positives at detection times that are the same for all detectors, for paired comparisons.
+//
+// The thresholds of two detectors rarely give the same time, and interpolation would invent differences,
+// because the curves have steps. So the next faster threshold is replayed with its deadlines postponed.
+
+/** Few and long, so that the parts of a trace are nearly independent. */
+const PARTS = 32
+
+/** Adds `mistakesAtEqualTime` to a detector's sweep, for the times that lie between two of its thresholds. */
+export function withEqualTimes(
+  results: readonly AccuracyResult[],
+  prepared: PreparedTrace,
+  entry: Candidate,
+): AccuracyResult[] {
+  const counts = new Map<AccuracyResult, Record<string, number[]>>()
+  for (const curve of groupBy(usableSettings(results), ({ settings }) => settings).values()) {
+    curve.sort((a, b) => detectionMs(a) - detectionMs(b))
+    for (const intervals of EQUAL_TIMES) {
+      const timeMs = intervals * prepared.intervalMs
+      const faster = curve[curve.findIndex((setting) => detectionMs(setting) > timeMs) - 1]
+      if (faster === undefined) continue
+      const { threshold, settings, mistakes } = faster
+      const delayMs = timeMs - detectionMs(faster)
+      const blocks = mistakes === 0 ? [] : qualityOf(prepared, entry, threshold, settings, delayMs).blocks
+      const parts = new Array<number>(PARTS).fill(0)
+      for (const [block, count] of blocks.entries()) parts[Math.floor((block * PARTS) / BLOCKS)]! += count
+      counts.set(faster, { ...counts.get(faster), [intervals]: parts })
+    }
+  }
+  return results.map((result) =>
+    counts.has(result) ? { ...result, mistakesAtEqualTime: counts.get(result)! } : result,
+  )
+}
+
+// Chooses `heartbeat.acceptablePauseMs` for a recorded trace by replaying skein's detector on it.
+
+/** False positives per link and day. */
+const TARGET_PER_DAY = 1
+const PAUSES_MS = [300, 500, 750, 1000, 1500, 2000, 3000, 4000, 5000, 7500, 10_000, 15_000, 20_000, 30_000]
+const DEFAULT_SILENCE_MS = HEARTBEAT_DEFAULTS.intervalMs + HEARTBEAT_DEFAULTS.acceptablePauseMs
+/** A measured interval includes the sender's timer error, which is about this share at most. */
+const INTERVAL_ERROR = 0.05
+
+/**
+ * Recommends the defaults, unless the trace shows with 95% confidence that a faster setting meets the target,
+ * or that the defaults miss it.
+ */
+export function recommend(prepared: PreparedTrace, links: readonly LinkTrace[]): Recommendation {
+  const detector = detectorNamed('skein')!
+  const intervalMs = nominalMs(prepared.intervalMs)
+  const counts = { intervalMs, beats: 0, lost: 0, inferred: 0 }
+  for (const { arrivedMs, inferredLosses = 0 } of links) {
+    counts.inferred += inferredLosses
+    counts.beats += arrivedMs.length
+    for (const ms of arrivedMs) if (!Number.isFinite(ms)) counts.lost += 1
+  }
+  const labels = { scenario: 'trace', parameters: { intervalMs: prepared.intervalMs } }
+  const replay = (pausesMs: readonly number[]) => sweep(labels, prepared, detector, pausesMs)
+  // This pause tolerates the same silence as the defaults. In a sparser trace, it tolerates as many losses.
+  const defaultPauseMs = Math.max(DEFAULT_SILENCE_MS - intervalMs, detector.defaultThreshold(intervalMs))
+  const recommendationOf = (result: AccuracyResult): Recommendation => ({
+    ...counts,
+    keepsDefaults: result.threshold === defaultPauseMs,
+    target: evidenceOf(result),
+    result,
+  })
+  for (const result of replay(PAUSES_MS.filter((ms) => intervalMs + ms < DEFAULT_SILENCE_MS)))
+    if (evidenceOf(result) === 'proven') return recommendationOf(result)
+  let best: AccuracyResult | undefined
+  for (const result of replay([defaultPauseMs, ...PAUSES_MS.filter((ms) => ms > defaultPauseMs)])) {
+    if (evidenceOf(result) !== 'missed') return recommendationOf(result)
+    if (best === undefined || result.mistakesPerNodeDay < best.mistakesPerNodeDay) best = result
+  }
+  return recommendationOf(best!)
+}
+
+function evidenceOf({ mistakesLower95 = 0, mistakesUpper95 }: AccuracyResult): Recommendation['target'] {
+  if (mistakesUpper95 <= TARGET_PER_DAY) return 'proven'
+  return mistakesLower95 > TARGET_PER_DAY ? 'missed' : 'open'
+}
+
+/** Returns the round interval that the sender probably intended, such as 1000 for 1001. */
+function nominalMs(measuredMs: number): number {
+  const roundMs = Number(measuredMs.toPrecision(1))
+  const isNear = Math.abs(roundMs - measuredMs) <= INTERVAL_ERROR * measuredMs
+  return Math.round(isNear ? roundMs : Number(measuredMs.toPrecision(2)))
 }

@@ -6,7 +6,7 @@ import { readingsOf } from './freshness.js'
 import type { ObserverClock } from './observer-clock.js'
 
 const WARM_UP_BEATS = 1000
-/** Time blocks per replay. They may be short, because `confidence.ts` accounts for autocorrelation. */
+/** Time blocks per replay. They may be short, because `../figures.ts` accounts for autocorrelation. */
 export const BLOCKS = 256
 
 interface ReadyLink {

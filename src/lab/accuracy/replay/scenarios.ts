@@ -2,6 +2,8 @@
  * Defines the single-link scenarios of trace replay. Every detector receives the same heartbeats.
  * `../scenarios.ts` describes the ids, such as S0.
  */
+
+import { fileURLToPath } from 'node:url'
 import type { Random } from '../../../base/time/random.js'
 import { acrossZones, detoured, mobile, sameZone, sameZoneWithTail, wideArea } from '../trace/delay.js'
 import {
@@ -25,8 +27,17 @@ import {
 } from '../trace/stalls.js'
 import { type LinkPlan, synthesise } from '../trace/synthesise.js'
 import type { LinkTrace } from '../trace/trace.js'
+import { readTraceFile } from '../trace/trace-file.js'
 import { jumpingClock, type ObserverClock, pausingClock } from './observer-clock.js'
-import { recordedLinks } from './recorded.js'
+
+// Loads the recorded trace that ships with the package (scenario S1).
+
+const TRACE = new URL('../../../../examples/traces/loopback-100ms.trace.gz', import.meta.url)
+
+/** Returns loopback heartbeats at 100 ms intervals from a CPU-starved host. */
+export async function recordedLinks(): Promise<readonly LinkTrace[]> {
+  return (await readTraceFile(fileURLToPath(TRACE))).links
+}
 
 export interface ReplayCase {
   /** Identifies the case within the scenario. */

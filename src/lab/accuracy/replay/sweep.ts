@@ -1,12 +1,15 @@
 /** Evaluates one detector on prepared links at each of its thresholds and settings. */
 
+import { DEVIATION_MIN_MS, HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
+import type { NativePhi } from '../../../transport/native/addon.js'
+import { loadAddon, nativeAvailable } from '../../../transport/native/load.js'
 import { encodeHeartbeat } from '../../../wire/frame.js'
+import type { DetectorSettings } from '../../detectors/catalogue.js'
 import type { OwnSettings } from '../../detectors/definition.js'
 import { falsePositiveFigures } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
 import { type Candidate, combinationsOf, moduleError } from './candidates.js'
 import { freshnessPoints } from './freshness.js'
-import { nativeDetector } from './native-replay.js'
 import { BLOCKS, type PreparedTrace } from './prepared-trace.js'
 import { addQuality, Quality } from './quality.js'
 
@@ -95,4 +98,21 @@ export function* sweep(
         ...labels,
       }
     }
+}
+
+// Gives the replay engine access to skein's C++ detector.
+
+/**
+ * Returns the detector that live nodes run, or undefined without the addon. The TypeScript version computes
+ * the same freshness points more slowly.
+ */
+export function nativeDetector({ intervalMs, threshold }: DetectorSettings): NativePhi | undefined {
+  if (!nativeAvailable()) return undefined
+  return new (loadAddon().core.PhiAccrual)({
+    ...HEARTBEAT_DEFAULTS,
+    intervalMs,
+    acceptablePauseMs: threshold,
+    // Follows the default that `readHeartbeat` derives for a live node.
+    minStdDeviationMs: Math.max(DEVIATION_MIN_MS, intervalMs / 50),
+  })
 }

@@ -9,15 +9,22 @@ import {
   RTT_ASSUMPTION,
   SEQUENCE_NAMES,
 } from './csv-layouts.js'
-import { checkInterval, withLossMarkers } from './csv-links.js'
 import { CsvNumbers, quoted } from './csv-numbers.js'
 import { TRACE_LIMITS } from './limits.js'
-import { numberProbes } from './number-probes.js'
-import { type Column, OtherColumns } from './other-columns.js'
+import { type Column, type Label, OtherColumns, rowsBy, seriesLabels } from './other-columns.js'
+import { type Placement, placeProbes } from './probe-gaps.js'
+import {
+  gapsOf,
+  medianGap,
+  offSchedule,
+  type Probes,
+  probesOf,
+  SCHEDULE_TOLERANCE,
+  SERIES_ROWS_MIN,
+} from './probe-times.js'
 import { readIntegers } from './read-integers.js'
 import type { Caveats } from './reader.js'
-import { SummaryRows } from './summary-rows.js'
-import type { LinkTrace } from './trace.js'
+import { LinkBuilder, type LinkTrace } from './trace.js'
 import { withZerosRead, type ZeroMeaning } from './zero-round-trips.js'
 
 export const CSV_HEADING = ONE_WAY.columns.join()
@@ -280,4 +287,278 @@ function cellsOf(line: string, separator: string): string[] | undefined {
     }
   }
   return isQuoted ? undefined : [...cells, cell.trim()]
+}
+
+// Turns the rows of a round-trip CSV file into links: one per series, with a heartbeat for every probe.
+
+const ARRIVAL_ASSUMPTION =
+  'Read the times as those of the replies, because they are more regular after subtracting the round trips.'
+
+interface Series {
+  readonly link: LinkTrace
+  readonly probes: Probes
+  /** The file's sequence number of each probe. */
+  readonly numbers: Float64Array | undefined
+  /** The labels that were not used to separate series. */
+  readonly ignored: readonly Label[]
+}
+
+/** `links` have one heartbeat per row, and `others` their further columns. Throws `BadText`. */
+function numberProbes(
+  links: readonly LinkTrace[],
+  others: readonly OtherColumns[],
+  layout: CsvLayout,
+  resolutionMs: number,
+  { assumptions, doubts }: Caveats,
+): LinkTrace[] {
+  const all = links.flatMap((link, i) => seriesIn(link, others[i]!, resolutionMs, assumptions))
+  if (all.length > TRACE_LIMITS.linksMax) throw new BadText(`more than ${TRACE_LIMITS.linksMax} links`)
+  const evidence = new GapEvidence()
+  let total = 0
+  const numbered = all.map(({ link, probes, numbers, ignored }) => {
+    checkProbes(probes, layout)
+    refuseEqualTimes(link, probes)
+    if (probes.hadArrivalTimes) assumptions.add(ARRIVAL_ASSUMPTION)
+    const placement = placeProbes(probes, numbers, resolutionMs, assumptions)
+    const builder = new LinkBuilder({ ...link, intervalMs: 0 })
+    for (const [i, shiftMs] of placement.shiftsMs.entries())
+      builder.add(placement.sequences[i]!, probes.sentMs[i]! + shiftMs, probes.arrivedMs[i]! + shiftMs)
+    total += builder.span
+    if (total > TRACE_LIMITS.beatsMax)
+      throw new BadText(`the timestamps span more than ${TRACE_LIMITS.beatsMax} probes. Check for an outlier`)
+    const inferredLosses = evidence.add(probes, placement, ignored)
+    return { ...builder.finish(), ...(inferredLosses > 0 && { inferredLosses }) }
+  })
+  const ignored = new Set(all.flatMap((series) => series.ignored.map(({ name }) => name)))
+  if (ignored.size > 0)
+    assumptions.add(`Ignored ${columnsText([...ignored])}. To separate series by a column, name it link.`)
+  const doubt = evidence.doubt()
+  if (doubt !== undefined) doubts.add(doubt)
+  return numbered
+}
+
+function seriesIn(
+  link: LinkTrace,
+  others: OtherColumns,
+  resolutionMs: number,
+  assumptions: Set<string>,
+): Series[] {
+  const { labels, sequences } = others
+  const whole = probesOf(link, Uint32Array.from(link.sentMs.keys()), resolutionMs)
+  const chosen = seriesLabels(link, whole, labels, resolutionMs)
+  if (chosen.length > 0)
+    assumptions.add(
+      `Found several series, and separated them by ${columnsText(chosen.map(({ name }) => name))}.`,
+    )
+  return [...rowsBy(chosen, whole.rows)].map(([name, rows]) => {
+    const probes = chosen.length === 0 ? whole : probesOf(link, rows, resolutionMs)
+    return {
+      link: chosen.length === 0 ? link : { ...link, subject: `${link.subject} ${name}` },
+      probes,
+      numbers: sequences.length === 0 ? undefined : Float64Array.from(probes.rows, (row) => sequences[row]!),
+      ignored: labels.filter((label) => !chosen.includes(label)),
+    }
+  })
+}
+
+/** Replies may arrive at the same time, but a prober does not send twice at once. */
+function refuseEqualTimes({ sentMs }: LinkTrace, probes: Probes): void {
+  const { rows } = probes
+  if (gapsOf(probes.sentMs).some((ms, i) => ms === 0 && sentMs[rows[i]!] === sentMs[rows[i + 1]!]))
+    throw new BadText(
+      'two probes have the same timestamp. Record fractions of a second, or tell targets apart by a column named subject',
+    )
+}
+
+function columnsText(names: readonly string[]): string {
+  return `the column${names.length === 1 ? '' : 's'} ${names.join(', ')}`
+}
+
+/** In a shorter file, an ordinary row can equal the sum of the others. */
+const ROWS_MIN = 10
+/** Allows for an average that was rounded to milliseconds. */
+const MEAN_ERROR_US = 1000
+
+/**
+ * Recognises a spreadsheet's unlabelled sum or average row, which otherwise looks like a heartbeat.
+ * `CsvRows` passes in each row's send time, and the decoder rejects a file with such a row.
+ */
+class SummaryRows {
+  private rows = 0
+  private sumUs = 0
+  private lastUs = 0
+  /** Only the row with the highest send time can be a sum. */
+  private highestUs = 0
+  private highestRow = 0
+  private sumAboveHighestUs = 0
+
+  add(sentUs: number): void {
+    this.rows += 1
+    if (sentUs > this.highestUs) {
+      this.highestUs = sentUs
+      this.highestRow = this.rows
+      this.sumAboveHighestUs = this.sumUs
+    }
+    this.sumUs += sentUs
+    this.lastUs = sentUs
+  }
+
+  /** Describes the summary row, or returns undefined if there is none. */
+  find(): string | undefined {
+    const { rows, sumUs, highestUs, highestRow } = this
+    if (rows <= ROWS_MIN) return undefined
+    const isSum = (us: number): boolean => Math.abs(highestUs / us - 1) < 1e-9
+    if (isSum(sumUs - highestUs) || (highestRow > ROWS_MIN && isSum(this.sumAboveHighestUs)))
+      return `${highestRow === rows ? 'the last row' : `data row ${highestRow}`} is a totals row`
+    const isMean = highestRow === rows - 1 && Math.abs(this.lastUs - sumUs / rows) < MEAN_ERROR_US
+    return isMean ? 'the last row is the average of the others' : undefined
+  }
+}
+
+/** The schedule drifts during a longer gap, so its length says nothing about regularity. */
+const TESTED_STEPS_MAX = 4
+/**
+ * The times are too irregular if the gaps off schedule exceed these shares of all gaps and of those with losses.
+ * Two mixed series may show no losses at all, but then half of their gaps are too short.
+ */
+const IRREGULAR = { ofAll: 0.005, ofLossy: 0.25, ofAllWithoutLosses: 1 / 3 }
+/** Mixed series and batches of probes leave many gaps. A network rarely loses this share. */
+const IMPLAUSIBLE = { gapsMin: 3, share: 0.2 }
+
+const REMEDY = 'Add a column seq with the sequence number of each probe'
+
+/** Judges whether the losses that were inferred from gaps in the times of a CSV file can be believed. */
+class GapEvidence {
+  #gaps = 0
+  #gapsOffSchedule = 0
+  #lossyGaps = 0
+  #inferred = 0
+  /** The inferred losses at which a column changes its value, for columns that change almost only at gaps. */
+  readonly #inferredByColumn = new Map<string, number>()
+
+  /** Returns the number of losses that were inferred in this series. */
+  add({ rows, sentMs }: Probes, placement: Placement, labels: readonly Label[]): number {
+    const { intervalMs, errorMaxMs, sequences, shiftsMs, isInferred } = placement
+    this.#gaps += rows.length - 1
+    if (!isInferred) return 0
+    const missingBefore = (i: number) => sequences[i]! - sequences[i - 1]! - 1
+    for (let i = 1; i < rows.length; i += 1) {
+      const gapMs = sentMs[i]! + shiftsMs[i]! - sentMs[i - 1]! - shiftsMs[i - 1]!
+      const isOff = offSchedule(gapMs, intervalMs) > SCHEDULE_TOLERANCE + errorMaxMs / intervalMs
+      if (isOff && missingBefore(i) < TESTED_STEPS_MAX) this.#gapsOffSchedule += 1
+      if (missingBefore(i) > 0) this.#lossyGaps += 1
+    }
+    for (const { name, codes } of labels) {
+      const changes = rows.map((_, i) => i).filter((i) => i > 0 && codes[rows[i]!] !== codes[rows[i - 1]!])
+      const atGaps = changes.filter((i) => missingBefore(i) > 0)
+      if (2 * atGaps.length <= changes.length) continue
+      const before = this.#inferredByColumn.get(name) ?? 0
+      this.#inferredByColumn.set(
+        name,
+        atGaps.reduce((sum, i) => sum + missingBefore(i), before),
+      )
+    }
+    const inferred = sequences.at(-1)! - rows.length
+    this.#inferred += inferred
+    return inferred
+  }
+
+  /** Returns the reason and the remedy if the inferred losses cannot be believed. */
+  doubt(): string | undefined {
+    const [gaps, inferred, lossyGaps] = [this.#gaps, this.#inferred, this.#lossyGaps]
+    const isScheduled = gaps < SERIES_ROWS_MIN || this.#gapsOffSchedule <= IRREGULAR.ofAllWithoutLosses * gaps
+    if (inferred === 0 && isScheduled) return undefined
+    const [column] = [...this.#inferredByColumn].find(([, count]) => 2 * count > inferred) ?? []
+    if (column !== undefined)
+      return `The times have gaps where the column ${column} changes, so the file may hold several series. If it does, rename that column to link. Otherwise remove it.`
+    if (lossyGaps >= IMPLAUSIBLE.gapsMin && inferred > IMPLAUSIBLE.share * (gaps + inferred))
+      return `The times have too many gaps to read them as losses: the file may hold several series, or batches of probes. ${REMEDY}, and tell series apart by a column named link.`
+    if (this.#gapsOffSchedule > Math.max(IRREGULAR.ofAll * gaps, IRREGULAR.ofLossy * lossyGaps))
+      return `The times are too irregular to tell a lost probe from a late one. ${REMEDY}. If the file holds several series, tell them apart by a column named link.`
+    return undefined
+  }
+}
+
+// Interprets what a single CSV row cannot show: loss markers, and implausible intervals and units.
+
+const LOST = Number.POSITIVE_INFINITY
+/** An `interval_ms` that differs from the send times by this factor has a wrong unit or separator. */
+const INTERVAL_FACTOR_MAX = 10
+/** Smaller timestamps (before 1973) count from an arbitrary origin, so their magnitude implies no unit. */
+const UNIX_TIME_MIN_MS = 1e11
+/** Such timestamps are read as seconds only if that gives an interval in this range. */
+const RELATIVE_INTERVAL_MS = { min: 0.9, max: 10_000 }
+/** If most values of a column `rtt` are larger, they are probably not milliseconds. */
+const PLAUSIBLE_RTT_MAX_MS = 1000
+
+/**
+ * Treats a `recv_us` of 0 or -1 as a loss, and likewise a lone negative value such as -999. Such a value
+ * remains a time if the delay that it implies is within the range of the link's other delays. The link's
+ * times are in milliseconds, so the marker -1 appears as -0.001.
+ */
+function withLossMarkers(link: LinkTrace): LinkTrace {
+  const { sentMs, arrivedMs, firstSequence } = link
+  const unsent = sentMs.findIndex((ms, i) => ms <= 0 && i > 0 && sentMs[i - 1]! > 0)
+  if (unsent >= 0)
+    throw new BadText(
+      `send_us falls to 0 or less at seq ${firstSequence + unsent}. Omit the row of a lost heartbeat whose send time is unknown`,
+    )
+  if (arrivedMs[0]! <= 0 || arrivedMs[0] === LOST) refuseUnknownStart(sentMs, 'send_us')
+  // A negative clock has many distinct readings, whereas a marker is a single repeated value.
+  const negative = arrivedMs.find((ms) => ms < -0.001)
+  const isNegativeClock = arrivedMs.some((ms) => ms < -0.001 && ms !== negative)
+  const isMarker = (ms: number) => ms === 0 || ms === -0.001 || (ms === negative && !isNegativeClock)
+  if (!arrivedMs.some(isMarker)) return link
+  let [least, most] = [Number.POSITIVE_INFINITY, Number.NEGATIVE_INFINITY]
+  arrivedMs.forEach((ms, i) => {
+    if (ms === LOST || isMarker(ms)) return
+    least = Math.min(least, ms - sentMs[i]!)
+    most = Math.max(most, ms - sentMs[i]!)
+  })
+  const isPlausible = (delayMs: number) => delayMs >= least && delayMs <= most
+  return {
+    ...link,
+    arrivedMs: arrivedMs.map((ms, i) => (isMarker(ms) && !isPlausible(ms - sentMs[i]!) ? LOST : ms)),
+  }
+}
+
+/** Throws `BadText` if the declared interval contradicts the send times. */
+function checkInterval({ intervalMs, sentMs }: LinkTrace): void {
+  const gapMs = medianGap(sentMs)
+  if (Math.max(gapMs / intervalMs, intervalMs / gapMs) > INTERVAL_FACTOR_MAX)
+    throw new BadText(
+      `interval_ms is ${intervalMs}, but heartbeats were sent ${gapMs} ms apart. Check the units and thousands separators`,
+    )
+}
+
+/** Throws `BadText` if the unit of a column is unclear, or the first time is a loss marker. */
+function checkProbes(probes: Probes, layout: CsvLayout): void {
+  const { sentMs, arrivedMs } = probes
+  const column = layout.columns[0]!
+  if (layout.lacksRttUnit === true) refuseImplausibleRtt(probes)
+  if (arrivedMs[0] === LOST) refuseUnknownStart(sentMs, column)
+  const intervalMs = medianGap(sentMs)
+  const isImplausibleAsSeconds =
+    intervalMs < RELATIVE_INTERVAL_MS.min || intervalMs > RELATIVE_INTERVAL_MS.max
+  if (layout.lacksTimeUnit === true && sentMs[0]! < UNIX_TIME_MIN_MS && isImplausibleAsSeconds)
+    throw new BadText(
+      `the unit of ${column} is unclear. Name the column ${column}_s, ${column}_ms or ${column}_us, or use ISO 8601`,
+    )
+}
+
+function refuseImplausibleRtt({ sentMs, arrivedMs }: Probes): void {
+  const rttsMs = arrivedMs.map((ms, i) => ms - sentMs[i]!).filter(Number.isFinite)
+  if (2 * rttsMs.filter((ms) => ms > PLAUSIBLE_RTT_MAX_MS).length > rttsMs.length)
+    throw new BadText(
+      `the unit of rtt is unclear, because most values exceed ${PLAUSIBLE_RTT_MAX_MS}. Name the column rtt_ms or rtt_us`,
+    )
+}
+
+/** A first send time of 0 or less is a loss marker, not the clock's origin, if the next one is far away. */
+function refuseUnknownStart(sentMs: Float64Array, column: string): void {
+  const next = sentMs.findIndex((ms) => ms !== sentMs[0])
+  if (sentMs[0]! <= 0 && sentMs[next]! - sentMs[0]! > INTERVAL_FACTOR_MAX * medianGap(sentMs))
+    throw new BadText(
+      `${column} is 0 or less, far from the other times. Omit the row of a lost heartbeat whose send time is unknown`,
+    )
 }

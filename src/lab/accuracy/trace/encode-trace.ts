@@ -2,7 +2,12 @@
  * Encodes skein's trace format (see `docs/lab/accuracy.md`). Times are per-link deltas in microseconds,
  * which gzip compresses to 4 to 5 bytes per heartbeat instead of 10.
  */
-import type { LinkInfo } from './trace.js'
+
+import type { BeatEvent } from '../../../cluster/diagnostics/heartbeat-recorder.js'
+import { csvCell } from '../result-csv.js'
+import { CSV_HEADING } from './csv-rows.js'
+import type { LinkInfo, LinkTrace } from './trace.js'
+import type { TraceWriter } from './trace-file.js'
 
 export const TRACE_FORMAT = 'skein-trace'
 export const TRACE_VERSION = 1
@@ -59,4 +64,87 @@ export class TraceEncoder {
 
 function line(value: object): string {
   return `${JSON.stringify(value)}\n`
+}
+
+// Exports a trace as CSV that `csv-rows.ts` can read back.
+
+const PIECE_CHARACTERS = 256 * 1024
+
+/** Yields the file in chunks. The format cannot represent observer pauses. */
+export function* traceCsv(links: readonly LinkTrace[]): Generator<string> {
+  let text = `link,observer,subject,interval_ms,${CSV_HEADING}\n`
+  for (const [link, { observer, subject, intervalMs, firstSequence, sentMs, arrivedMs }] of links.entries()) {
+    const linkCells = [link, observer, subject, intervalMs].map(csvCell).join()
+    for (const [beat, ms] of arrivedMs.entries()) {
+      const arrivedUs = Number.isFinite(ms) ? Math.round(1000 * ms) : ''
+      text += `${linkCells},${firstSequence + beat},${Math.round(1000 * sentMs[beat]!)},${arrivedUs}\n`
+      if (text.length < PIECE_CHARACTERS) continue
+      yield text
+      text = ''
+    }
+  }
+  yield text
+}
+
+type Beat = Extract<BeatEvent, { type: 'beat' }>
+
+export interface BeatBatch {
+  /** The id of the receiving node. */
+  readonly observer: string
+  /** The heartbeat interval that the observer requests. */
+  readonly intervalMs: number
+  /** The node ids of the senders, by uid. */
+  readonly subjects: Readonly<Record<string, string>>
+  readonly events: readonly BeatEvent[]
+}
+
+/** Writes a node's heartbeat events to a trace. */
+export class TraceRecorder {
+  readonly #writer: TraceWriter
+  /** One link per incarnation, connection and interval. Sequence numbers restart with each connection. */
+  readonly #links = new Map<string, number>()
+  readonly #subjects = new Set<string>()
+  /** Lengths of recent pauses. The next heartbeat's arrival supplies their end time. */
+  #pausesMs: number[] = []
+  #beats = 0
+
+  constructor(writer: TraceWriter) {
+    this.#writer = writer
+  }
+
+  get beats(): number {
+    return this.#beats
+  }
+
+  /** The number of distinct senders. */
+  get subjects(): number {
+    return this.#subjects.size
+  }
+
+  /** Throws `ERR_SKEIN_TRACE` when the file cannot be written. */
+  note(batch: BeatBatch): void {
+    for (const event of batch.events) {
+      if (event.type === 'paused') {
+        this.#pausesMs.push(event.gapMs)
+        continue
+      }
+      const { sequence, sentMs, arrivedMs } = event
+      for (const gapMs of this.#pausesMs.splice(0))
+        this.#writer.pause(batch.observer, (arrivedMs - gapMs) * 1000, arrivedMs * 1000)
+      this.#writer.beat(this.#linkOf(event, batch), sequence, sentMs * 1000, arrivedMs * 1000)
+      this.#beats++
+    }
+  }
+
+  #linkOf({ uid, session }: Beat, { observer, intervalMs, subjects }: BeatBatch): number {
+    const key = `${uid} ${session} ${intervalMs}`
+    const known = this.#links.get(key)
+    if (known !== undefined) return known
+    // The node id of a removed member is no longer known.
+    const subject = subjects[uid] ?? uid
+    this.#subjects.add(subject)
+    const link = this.#writer.addLink({ observer, subject, intervalMs, oneClock: false })
+    this.#links.set(key, link)
+    return link
+  }
 }

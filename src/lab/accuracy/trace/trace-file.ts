@@ -2,11 +2,10 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import type { Readable } from 'node:stream'
 import { promisify } from 'node:util'
-import { gzip } from 'node:zlib'
+import { createGunzip, gzip } from 'node:zlib'
 import { errorText, SkeinError } from '../../../base/errors.js'
 import { TraceDecoder, truncated } from './decode-trace.js'
 import { TraceEncoder, type TraceHeader } from './encode-trace.js'
-import { gunzipped } from './gunzip.js'
 import { TRACE_LIMITS } from './limits.js'
 import type { LinkInfo, LinkTrace, Trace } from './trace.js'
 import type { ZeroMeaning } from './zero-round-trips.js'
@@ -193,4 +192,22 @@ async function openAndPeek(path: string): Promise<{ readonly head: string; reado
 function fileError(path: string, cause: unknown): SkeinError {
   const why = errorText(cause)
   return new SkeinError('ERR_SKEIN_TRACE', `${path}: ${why.replace(/\.$/, '')}.`, { cause })
+}
+
+// Decompresses a stream, including all that precedes a truncation.
+
+/** If the end is missing, throws zlib's `Z_BUF_ERROR`. A reader that awaits nothing else has every byte by then. */
+export async function* gunzipped(input: Readable): AsyncGenerator<Buffer> {
+  const gunzip = createGunzip()
+  // Not a pipeline: if the end arrives while a chunk is queued, zlib's error discards that chunk's output.
+  const feed = async () => {
+    for await (const chunk of input) await new Promise((written) => gunzip.write(chunk, written))
+    gunzip.end()
+  }
+  feed().catch((error: Error) => gunzip.destroy(error))
+  try {
+    yield* gunzip
+  } finally {
+    input.destroy()
+  }
 }

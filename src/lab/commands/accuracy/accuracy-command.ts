@@ -1,14 +1,31 @@
 /** Defines `skein accuracy`, which compares failure detectors. */
-import { Command } from 'commander'
-import { exitHelp } from '../../../cli/exit.js'
+
+import { createWriteStream } from 'node:fs'
+import { pipeline } from 'node:stream/promises'
+import { Command, Option } from 'commander'
+import { SkeinError } from '../../../base/errors.js'
+import { TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
+import { EXIT, exitHelp } from '../../../cli/exit.js'
+import { printCodedFailure } from '../../../cli/failure.js'
+import { whole } from '../../../cli/flag-parser.js'
 import { linePrinter } from '../../../cli/line-printer.js'
+import { findAgent } from '../../../cli/operate/find-agent.js'
+import { localCommand, type OperatorFlags } from '../../../cli/operate/operator-command.js'
+import { OperatorError, wrongUsage } from '../../../cli/operate/operator-error.js'
+import { operatorError } from '../../../cli/operate/socket-agent.js'
 import { tableLines } from '../../../cli/table.js'
-import { whole } from '../../../cli/whole.js'
+import { record } from '../../../operate/control-socket/client.js'
+import type { RecordedBeats } from '../../../operate/control-socket/protocol.js'
 import type { CustomScenario } from '../../accuracy/custom/scenario.js'
 import type { EngineName } from '../../accuracy/result.js'
 import { SCENARIOS, type ScenarioId, SHIPPED } from '../../accuracy/scenarios.js'
+import { caseText } from '../../accuracy/summary/format.js'
+import { TraceRecorder, traceCsv } from '../../accuracy/trace/encode-trace.js'
+import type { LinkTrace } from '../../accuracy/trace/trace.js'
+import { readTraceFile, TraceWriter } from '../../accuracy/trace/trace-file.js'
+import type { ZeroMeaning } from '../../accuracy/trace/zero-round-trips.js'
+import { expectFolder } from '../expect-folder.js'
 import { accuracy } from './accuracy.js'
-import { exportCommand } from './export-command.js'
 import {
   DETECTORS_HELP,
   detectorsNamed,
@@ -18,11 +35,12 @@ import {
   repeats,
   SCENARIO_IDS,
   scenariosIn,
+  TRACE_HELP,
   withOutputs,
+  zeroRttOption,
 } from './flags.js'
 import { jobsOf } from './jobs.js'
-import { recordCommand } from './record-command.js'
-import { replayCommand } from './replay-command.js'
+import { detectorNames } from './run-job.js'
 
 interface AccuracyFlags {
   readonly quick: boolean
@@ -113,4 +131,198 @@ function printScenarios(json: boolean): void {
     : tableLines(['', 'SCENARIO', 'ENGINES', 'WHAT HAPPENS'], rows)
   const print = linePrinter()
   for (const line of lines) print(line)
+}
+
+interface ExportFlags {
+  readonly trace?: string
+  readonly allowTruncated: boolean
+  readonly zeroRtt?: ZeroMeaning
+  readonly scenario?: readonly (string | CustomScenario)[]
+  readonly case?: number
+  readonly seed: number
+  readonly out: string
+}
+
+/** Defines `skein accuracy export`, which writes a trace or a scenario's heartbeats as CSV. */
+function exportCommand(): Command {
+  return new Command('export')
+    .description('write the heartbeats of a trace or an engine A scenario as CSV')
+    .addOption(new Option('--trace <file>', TRACE_HELP).conflicts(['scenario', 'case', 'seed']))
+    .option('--allow-truncated', 'accept a truncated file', false)
+    .addOption(zeroRttOption().conflicts('scenario'))
+    .option('--scenario <id>', 'an engine A scenario, such as S5a, or a scenario file', scenariosIn)
+    .option('--case <number>', 'case of the scenario, starting at 1', whole)
+    .option('--seed <number>', 'random seed', whole, 1)
+    .requiredOption('--out <file.csv>', 'output file; must not exist')
+    .action(async function (this: Command, flags: ExportFlags) {
+      const { trace, out } = flags
+      expectFolder(this, out, 'trace')
+      try {
+        const read = trace === undefined ? undefined : await readTraceFile(trace, flags)
+        const links = read?.links ?? (await generateLinks(this, flags))
+        await pipeline(traceCsv(links), createWriteStream(out, { flags: 'wx' }))
+        linePrinter()(summaryOf(out, links))
+        for (const note of [...(read?.assumptions ?? []), ...(read?.doubts ?? [])]) console.error(note)
+      } catch (error) {
+        const { message } = error as Error
+        if (!(error instanceof SkeinError)) this.error(`error: cannot write the trace: ${message}`)
+        printCodedFailure(error)
+        process.exitCode = EXIT.notBegun
+      }
+    })
+}
+
+/** Generates the same heartbeats that the benchmark uses with this seed. */
+async function generateLinks(
+  command: Command,
+  { scenario = [], seed, ...flags }: ExportFlags,
+): Promise<LinkTrace[]> {
+  const [wanted] = scenario
+  if (wanted === undefined || scenario.length > 1)
+    command.error('error: pass --trace or exactly one --scenario')
+  const { linksOf, scenariosOf } = await import('../../accuracy/replay/engine.js')
+  const options = {
+    quick: false,
+    seed,
+    ...(typeof wanted === 'string' ? { scenarios: [wanted] } : { own: wanted }),
+  }
+  const [{ name, cases } = { name: '', cases: [] }] = scenariosOf(options)
+  if (cases.length === 0)
+    command.error('error: only engine A scenarios can be exported. See `skein accuracy --list`')
+  const chosenCase = cases[(flags.case ?? (cases.length === 1 ? 1 : 0)) - 1]
+  if (chosenCase === undefined) {
+    const names = cases.map(({ parameters }, i) => `${i + 1} (${caseText(parameters)})`)
+    command.error(`error: choose a --case of ${name}: ${names.join(', ')}`)
+  }
+  // Replicates are independent, so each gets its own observer.
+  return (await linksOf(name, chosenCase, options)).map((link, i) => ({
+    ...link,
+    observer: `${link.observer}-${i + 1}`,
+  }))
+}
+
+function summaryOf(out: string, links: readonly LinkTrace[]): string {
+  const beats = links.reduce((sum, { sentMs }) => sum + sentMs.length, 0)
+  const inferred = links.reduce((sum, { inferredLosses = 0 }) => sum + inferredLosses, 0)
+  return [
+    `${out}: ${beats} heartbeats on ${links.length} link(s)`,
+    ...(inferred > 0 ? [`${inferred} of its losses are only inferred from gaps in the times`] : []),
+    ...(links.every(({ oneClock }) => oneClock)
+      ? ['all times use one clock, so replay it with --one-clock']
+      : []),
+    ...(links.some(({ pausesMs }) => pausesMs.length > 0) ? ['observer pauses were omitted'] : []),
+  ].join('; ')
+}
+
+interface RecordFlags extends OperatorFlags {
+  readonly seconds: number
+  readonly out: string
+}
+
+type Print = (line: string) => void
+
+const SECONDS_MAX = Math.floor(TIMER_DELAY_MAX_MS / 1000)
+
+/** Defines `skein accuracy record`, which saves the heartbeats that a running node receives as a trace. */
+export function recordCommand(): Command {
+  return localCommand<RecordFlags>(
+    'record',
+    'record the heartbeats that a running node receives, for `skein accuracy replay`',
+    recordBeats,
+  )
+    .option('--seconds <seconds>', 'duration; Ctrl-C stops early and keeps the recording', whole, 60)
+    .requiredOption('--out <file>', 'output file; must not exist (gzipped, about 5 bytes per heartbeat)')
+}
+
+async function recordBeats(_: string | undefined, flags: RecordFlags, print: Print): Promise<void> {
+  if (flags.seconds > SECONDS_MAX) throw wrongUsage(`--seconds must be at most ${SECONDS_MAX} (24 days)`)
+  const { place: path, who } = await findAgent(flags.agent)
+  const observer = who?.nodeId ?? path
+  const writer = await TraceWriter.create(flags.out, {
+    title: who === undefined ? `heartbeats at ${path}` : `heartbeats at ${who.nodeId} of ${who.cluster}`,
+    recordedBy: 'skein accuracy record',
+    recordedAt: new Date().toISOString(),
+  })
+  const recorder = new TraceRecorder(writer)
+  let missed = 0
+  try {
+    await take(path, flags.seconds, (batch) => {
+      recorder.note(batch)
+      missed += batch.missed
+    })
+  } finally {
+    await writer.close()
+  }
+  const { beats, subjects } = recorder
+  if (beats === 0)
+    throw new OperatorError(
+      `${observer} received no heartbeats, so ${flags.out} is empty. Check that it has peers`,
+    )
+  if (flags.json) return print(JSON.stringify({ file: flags.out, observer, beats, subjects, missed }))
+  const lost = missed === 0 ? '' : `; ${missed} more were dropped because the recorder fell behind`
+  print(`${flags.out}: ${beats} heartbeats from ${subjects} members, received by ${observer}${lost}`)
+}
+
+/** Receives heartbeats until the time is up, a signal arrives or the node ends. */
+async function take(path: string, seconds: number, onBatch: (batch: RecordedBeats) => void): Promise<void> {
+  const stop = new AbortController()
+  const onSignal = () => stop.abort()
+  const timer = setTimeout(onSignal, seconds * 1000)
+  process.once('SIGINT', onSignal).once('SIGTERM', onSignal)
+  try {
+    for await (const item of record(path, stop.signal)) {
+      if ('reason' in item) return
+      onBatch(item)
+    }
+  } catch (error) {
+    if (!stop.signal.aborted) throw operatorError(path, error)
+  } finally {
+    clearTimeout(timer)
+    process.off('SIGINT', onSignal).off('SIGTERM', onSignal)
+  }
+}
+
+interface ReplayFlags {
+  readonly trace: string
+  readonly detectors?: readonly string[]
+  readonly allowTruncated: boolean
+  readonly oneClock: boolean
+  readonly zeroRtt?: ZeroMeaning
+  readonly json: boolean
+  readonly csv?: string
+  readonly report?: string
+}
+
+/** Defines `skein accuracy replay`, which runs detectors on a trace of the user's network. */
+function replayCommand(): Command {
+  const command = new Command('replay')
+    .description('compare detectors on a recorded trace and recommend joinCluster options')
+    .requiredOption('--trace <file>', TRACE_HELP)
+    .option('--detectors <names>', DETECTORS_HELP, namesIn)
+    .option('--allow-truncated', 'accept a truncated file', false)
+    .option(
+      '--one-clock',
+      'send and arrival times use the same clock, so their difference is the delay',
+      false,
+    )
+    .addOption(zeroRttOption())
+  return withOutputs(command).action(async function (this: Command, flags: ReplayFlags) {
+    const { trace, allowTruncated, oneClock, zeroRtt, json, csv, report } = flags
+    expectOutputs(this, flags, [trace])
+    const { detectors, modules } = await detectorsNamed(this, flags.detectors)
+    const { A: replayed } = detectors === undefined ? { A: [] } : await detectorNames()
+    const protocol = detectors?.find((name) => !(replayed as readonly string[]).includes(name))
+    if (protocol !== undefined)
+      this.error(
+        `error: ${protocol} is a membership protocol and cannot replay a trace. Choose from ${replayed.join(', ')}`,
+      )
+    const job = { name: trace, trace, detectors, modules, allowTruncated, oneClock, zeroRtt }
+    process.exitCode = await accuracy([job], {
+      json,
+      details: true,
+      csv,
+      report,
+      origin: { trace },
+    })
+  })
 }

@@ -2,9 +2,10 @@
 import { writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { linePrinter } from '../../../cli/line-printer.js'
-import { painter, wantsColours } from '../../../cli/style.js'
+import { type Paint, painter, wantsColours } from '../../../cli/style.js'
+import { tableLines } from '../../../cli/table.js'
 import { wrapText } from '../../../cli/wrap-text.js'
-import type { Conclusion } from '../../accuracy/conclusion/answer.js'
+import type { Answer, Conclusion, Table } from '../../accuracy/conclusion/answer.js'
 import { conclusionOf } from '../../accuracy/conclusion/conclusion.js'
 import { inputOf, settingsAnswer } from '../../accuracy/conclusion/settings-answer.js'
 import { accuracyReport } from '../../accuracy/report/accuracy-report.js'
@@ -14,7 +15,6 @@ import { resultJson } from '../../accuracy/result-json.js'
 import { SHIPPED } from '../../accuracy/scenarios.js'
 import { notesOf, timingNotes } from '../../accuracy/summary/notes.js'
 import { describeMachine, machineText } from '../../report/machine.js'
-import { conclusionLines, paragraphs, sentenceLines } from './conclusion-lines.js'
 import type { Job } from './jobs.js'
 import { type Measured, measure } from './measure.js'
 import { resultLines } from './results-table.js'
@@ -94,4 +94,43 @@ function textOf(conclusion: Conclusion, { results, recommendations }: Measured, 
     ? resultLines(results, paint, process.stdout.columns ?? Number.POSITIVE_INFINITY, advised)
     : ['For all figures, add --details or --report <file.html>.']
   return paragraphs(lines, [...figures, ...notesOf(results).flatMap((note) => wrapText(note))])
+}
+
+// Formats the conclusion of `skein accuracy` for the terminal.
+
+/** Without `details`, a further answer has only its sentences. */
+export function conclusionLines(conclusion: Conclusion, paint: Paint, details: boolean): string[] {
+  const { input, tables, further } = conclusion
+  return paragraphs(
+    [conclusion.question, ...sentenceLines(conclusion, paint)],
+    input.flatMap((text) => wrapText(text)),
+    ...tables.map(linesOfTable),
+    ...further.flatMap((answer) => [
+      [`Another question: ${answer.question}`, ...sentenceLines(answer)],
+      ...(details ? answer.tables.map(linesOfTable) : []),
+    ]),
+  )
+}
+
+/** Paints the first sentence bold. */
+export function sentenceLines({ sentences, options }: Answer, paint: Paint = (_, text) => text): string[] {
+  const [first = '', ...others] = sentences
+  return [
+    ...wrapText(first, '  ').map((line) => paint('bold', line)),
+    ...(options === undefined ? [] : [`  ${options}`]),
+    ...others.flatMap((text) => wrapText(text, '  ')),
+  ]
+}
+
+/** Separates the non-empty groups of lines by blank lines. */
+function paragraphs(...groups: readonly (readonly string[])[]): string[] {
+  return groups.flatMap((lines) => (lines.length === 0 ? [] : ['', ...lines])).slice(1)
+}
+
+function linesOfTable({ title, headings: [corner = '', ...headings], rows, note = '' }: Table): string[] {
+  return [
+    ...wrapText(title),
+    ...tableLines([corner.toUpperCase(), ...headings], rows),
+    ...(note === '' ? [] : wrapText(note)),
+  ]
 }

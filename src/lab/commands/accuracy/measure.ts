@@ -1,13 +1,12 @@
 /** Runs benchmark jobs until they finish or a signal arrives, and collects their results. */
-
 import { availableParallelism } from 'node:os'
 import type { SkeinError } from '../../../base/errors.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
 import { type Failure, printFailure } from '../../../cli/failure.js'
+import { durationText } from '../../../cluster/text/duration.js'
 import type { AccuracyResult, Recommendation } from '../../accuracy/result.js'
-import { InOrder } from './in-order.js'
+import { StatusLine } from '../status-line.js'
 import type { Job } from './jobs.js'
-import { AccuracyProgress } from './progress.js'
 import { WorkerPool } from './worker-pool.js'
 
 export interface Measured {
@@ -84,4 +83,68 @@ export async function measure(
 
 function nameOf(job: Job): string {
   return 'trace' in job ? job.name : `${job.name} on engine ${job.engine}`
+}
+
+/**
+ * Emits the items of parallel jobs in job order, so that a seed gives the same output on any number of cores.
+ */
+export class InOrder<Job, Item> {
+  /** Jobs that are running or have buffered items, in order. */
+  private readonly waiting: Map<Job, { readonly items: Item[]; hasEnded: boolean }>
+
+  constructor(
+    jobs: readonly Job[],
+    private readonly emit: (item: Item) => void,
+  ) {
+    this.waiting = new Map(jobs.map((job) => [job, { items: [], hasEnded: false }]))
+  }
+
+  add(job: Job, item: Item): void {
+    this.waiting.get(job)!.items.push(item)
+    this.release()
+  }
+
+  end(job: Job): void {
+    const own = this.waiting.get(job)
+    if (own !== undefined) own.hasEnded = true
+    this.release()
+  }
+
+  private release(): void {
+    for (const [job, { items, hasEnded }] of this.waiting) {
+      for (const item of items.splice(0)) this.emit(item)
+      if (!hasEnded) return
+      this.waiting.delete(job)
+    }
+  }
+}
+
+/** Minimum progress for a useful estimate of the remaining time. */
+const ESTIMATE_FROM_SHARE = 0.05
+
+/** Shows the progress of `skein accuracy` on a terminal. */
+class AccuracyProgress extends StatusLine {
+  private readonly shares = new Map<Job, number>()
+  private readonly running = new Map<Job, string>()
+
+  constructor(jobs: readonly Job[]) {
+    const startedMs = performance.now()
+    super(() => {
+      const done = [...this.shares.values()].reduce((sum, share) => sum + share, 0) / jobs.length
+      const passedMs = performance.now() - startedMs
+      const parts = [`${Math.floor(100 * done)} %`, durationText(passedMs)]
+      if (done > ESTIMATE_FROM_SHARE) parts.push(`about ${durationText((passedMs / done) * (1 - done))} left`)
+      return [...parts, ...this.running.values()].join(', ')
+    })
+  }
+
+  at(job: Job, share: number, doing: string): void {
+    this.shares.set(job, share)
+    this.running.set(job, doing)
+  }
+
+  ended(job: Job): void {
+    this.shares.set(job, 1)
+    this.running.delete(job)
+  }
 }

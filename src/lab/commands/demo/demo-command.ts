@@ -2,16 +2,22 @@
 import { randomBytes } from 'node:crypto'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { errorText } from '../../../base/errors.js'
+import type { Line } from '../../../cli/agent-lines.js'
 import { type EndingSignal, EXIT, exitHelp } from '../../../cli/exit.js'
+import { whole } from '../../../cli/flag-parser.js'
 import { stdoutSink } from '../../../cli/stdout.js'
 import { isLive, wantsColours } from '../../../cli/style.js'
-import { whole } from '../../../cli/whole.js'
 import { freePorts } from '../../live/free-ports.js'
-import { Board } from './board.js'
 import type { DemoContext } from './context.js'
+import type { Stamped } from './demo-agent.js'
 import { DemoFleet } from './fleet.js'
-import { jsonReporter, type Reporter, type Summary } from './report.js'
-import { runScript } from './script.js'
+import { type Departed, memberRows } from './member-table.js'
+import { jsonReporter, type Reporter, type StepName, type Summary } from './report.js'
+import { form } from './steps/form.js'
+import { kill, rejoin } from './steps/kill.js'
+import { duplicate, leave } from './steps/leave.js'
+import { pause, quiet, stall } from './steps/pause.js'
+import { stray } from './steps/stray.js'
 import { Timeline } from './timeline.js'
 
 interface DemoFlags {
@@ -148,4 +154,106 @@ function reporter(
     columns: () => stdout.columns ?? 80,
   }
   return new Timeline(screen, sinceStartMs, () => fleet.responsive[0])
+}
+
+/** Debounces the events that several agents emit for one change. */
+const DEBOUNCE_MS = 60
+
+/** Refreshes the demo's member table after events, and shows it when it has changed. */
+class Board {
+  readonly #fleet: DemoFleet
+  readonly #report: Reporter
+  /** Removed members by uid, because cluster states no longer list them. */
+  readonly #departed = new Map<string, Departed>()
+  #timer: NodeJS.Timeout | undefined
+  /** Only one refresh runs at a time. `#needsRefresh` requests another. */
+  #isRefreshing = false
+  #needsRefresh = false
+  #stopped = false
+  /** The rows last shown, as text. */
+  #shown = ''
+
+  constructor(fleet: DemoFleet, report: Reporter) {
+    this.#fleet = fleet
+    this.#report = report
+    fleet.onLine((_agent, line) => this.#onLine(line))
+  }
+
+  stop(): void {
+    this.#stopped = true
+    clearTimeout(this.#timer)
+  }
+
+  #onLine(line: Stamped<Line>): void {
+    if (line.type === 'memberRemoved') {
+      this.#departed.set(line.member.uid, { member: line.member, cause: line.cause })
+    }
+    if (this.#stopped) return
+    this.#timer ??= setTimeout(() => {
+      this.#timer = undefined
+      void this.#refresh()
+    }, DEBOUNCE_MS)
+  }
+
+  async #refresh(): Promise<void> {
+    if (this.#isRefreshing) {
+      this.#needsRefresh = true
+      return
+    }
+    this.#isRefreshing = true
+    await this.show()
+    this.#isRefreshing = false
+    if (!this.#needsRefresh || this.#stopped) return
+    this.#needsRefresh = false
+    void this.#refresh()
+  }
+
+  /** Queries the agents now, and shows the table if it has changed. */
+  async show(): Promise<void> {
+    // Agents that are exiting or have not joined do not answer.
+    const answers = await Promise.allSettled(this.#fleet.responsive.map((agent) => agent.state()))
+    if (this.#stopped) return
+    const states = answers.flatMap((answer) => (answer.status === 'fulfilled' ? [answer.value] : []))
+    const rows = memberRows(states, [...this.#departed.values()])
+    const text = JSON.stringify(rows)
+    if (rows.length === 0 || text === this.#shown) return
+    this.#shown = text
+    this.#report.table(rows)
+  }
+}
+
+// Runs the demo's steps in order.
+
+interface Step {
+  readonly name: StepName
+  readonly title: string
+  run(ctx: DemoContext): Promise<void>
+}
+
+/** The order matters: each step starts from the cluster that the previous one left. */
+const STEPS: readonly Step[] = [
+  { name: 'form', title: 'The nodes form a cluster', run: form },
+  {
+    name: 'kill',
+    title: 'A process is killed: it is unreachable at once, and removed after stableAfterMs',
+    run: kill,
+  },
+  { name: 'rejoin', title: 'It restarts with the same nodeId on another port', run: rejoin },
+  { name: 'quiet', title: 'A period without faults', run: quiet },
+  { name: 'pause', title: 'A process is paused, and is unreachable for less than stableAfterMs', run: pause },
+  { name: 'stall', title: 'The event loop of a process is blocked', run: stall },
+  { name: 'leave', title: 'A node leaves gracefully', run: leave },
+  { name: 'duplicate', title: 'A second node tries to join with a nodeId that is in use', run: duplicate },
+  { name: 'stray', title: 'A stray client sends invalid data', run: stray },
+]
+
+/** Stops at the first failure, because the cluster state is unknown after it. */
+async function runScript(ctx: DemoContext): Promise<void> {
+  for (const step of STEPS) {
+    ctx.summary.failedStep = step.name
+    ctx.report.begin(step.name, step.title)
+    await step.run(ctx)
+  }
+  delete ctx.summary.failedStep
+  ctx.summary.ok = true
 }

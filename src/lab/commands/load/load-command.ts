@@ -2,16 +2,18 @@
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { parseJson } from '../../../base/options/text-file.js'
 import { exitHelp } from '../../../cli/exit.js'
-import { clusterSecretsIn } from '../../../cli/secret-file.js'
+import { printCodedFailure } from '../../../cli/failure.js'
+import { clusterSecretsIn, whole } from '../../../cli/flag-parser.js'
 import { addSettingFlags } from '../../../cli/setting-flags.js'
-import { whole } from '../../../cli/whole.js'
 import { wrapText } from '../../../cli/wrap-text.js'
 import { DOWNING_SETTINGS } from '../../../node/settings/table.js'
+import { type HostConfig, serveAsHost } from '../../load/machines/host-agent.js'
 import { type NamedScenario, readScenarios, SCENARIO_USAGES } from '../../load/scenarios.js'
 import { PROFILES } from '../../load/setup/node-setup.js'
 import { LIMIT_USAGE } from '../../load/verdicts/limits.js'
 import { FLOW_USAGE, LATE_DEFAULT_MS, readFlow } from '../../load/work/flows.js'
 import { expectFolder } from '../expect-folder.js'
+import { endingOf } from './ending.js'
 import {
   address,
   configOf,
@@ -22,7 +24,6 @@ import {
   settingsIn,
   type WrittenLimit,
 } from './flags.js'
-import { host } from './host.js'
 import { load } from './load.js'
 
 export function loadCommand(): Command {
@@ -177,4 +178,13 @@ function parseSweepSizes(text: string): readonly number[] {
       'expected sizes of 1 or more without thousands separators, such as 500,1000',
     )
   return text.split(',').map((count) => whole(count.trim()))
+}
+
+// Implements `skein load --host`: runs nodes for a coordinator until its test ends.
+
+/** Resolves with the exit code. Only the coordinator reports test results. */
+async function host(config: HostConfig): Promise<number> {
+  const { exit, failure } = await endingOf((signal) => serveAsHost(config, console.error, signal))
+  if (failure !== undefined) printCodedFailure(failure)
+  return exit
 }

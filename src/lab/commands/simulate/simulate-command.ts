@@ -1,19 +1,73 @@
 /** `skein simulate`: runs clusters in virtual time, injects faults and checks rules. */
 import { availableParallelism } from 'node:os'
-import { Command, Option } from 'commander'
+import { Command, InvalidArgumentError, Option } from 'commander'
 import { BadText, parseJson, readJsonText } from '../../../base/options/text-file.js'
 import { exitHelp } from '../../../cli/exit.js'
+import { whole } from '../../../cli/flag-parser.js'
 import { linePrinter } from '../../../cli/line-printer.js'
 import { tableLines } from '../../../cli/table.js'
-import { whole } from '../../../cli/whole.js'
-import type { Plan } from '../../sim/plan/plan.js'
+import { PLAN_LIMITS, type Plan } from '../../sim/plan/plan.js'
 import { BadPlan, changeSettings, readPlan } from '../../sim/plan/read-plan.js'
 import { PLAN_DEFAULTS, SCENARIOS, type Scenario } from '../../sim/plan/scenarios.js'
 import { expectFolder } from '../expect-folder.js'
-import { atLeastOne, duration, durationFlag, type NodeRange, nodeRange, rangeText, setting } from './flags.js'
 import { planCommand } from './report.js'
 import { simulateScale } from './scale/scale.js'
 import { type Plans, simulate } from './simulate.js'
+
+// Parsers for the flags of `skein simulate`.
+
+interface NodeRange {
+  readonly min: number
+  readonly max: number
+}
+
+function atLeastOne(value: string): number {
+  const count = whole(value)
+  if (count < 1) throw new InvalidArgumentError('expected at least 1')
+  return count
+}
+
+/** `5`, or `3..9`. */
+function nodeRange(value: string): NodeRange {
+  const [, from, to] = /^(\d{1,9})(?:\.\.(\d{1,9}))?$/.exec(value) ?? []
+  const [min, max] = [Number(from), Number(to ?? from)]
+  if (!(min >= 1 && min <= max && max <= PLAN_LIMITS.nodesMax))
+    throw new InvalidArgumentError(`expected N or MIN..MAX, from 1 to ${PLAN_LIMITS.nodesMax}`)
+  return { min, max }
+}
+
+function rangeText({ min, max }: NodeRange): string {
+  return min === max ? `${min}` : `${min}..${max}`
+}
+
+/** Parses a repeatable `--set observersMax=2`. Values other than numbers and booleans stay strings. */
+function setting(
+  value: string,
+  before: Readonly<Record<string, unknown>> = {},
+): Readonly<Record<string, unknown>> {
+  const [, name, text] = /^(\w+)=(.+)$/.exec(value) ?? []
+  if (name === undefined || text === undefined)
+    throw new InvalidArgumentError('expected NAME=VALUE, as observersMax=2')
+  if (text === 'true' || text === 'false') return { ...before, [name]: text === 'true' }
+  return { ...before, [name]: /^\d*\.?\d+$/.test(text) ? Number(text) : text }
+}
+
+/** Longest first, so that a time is written with the largest one that fits. */
+const UNITS_MS = { h: 3_600_000, m: 60_000, s: 1000, ms: 1 } as const
+
+/** `10m`, `90s`, `1h`, `500ms`. */
+function duration(value: string): number {
+  const [, count, unit] = /^(\d{1,9})(h|ms|m|s)$/.exec(value) ?? []
+  const ms = Number(count) * UNITS_MS[unit as keyof typeof UNITS_MS]
+  if (!(ms > 0 && ms <= PLAN_LIMITS.faultsMsMax))
+    throw new InvalidArgumentError('expected a time like 90s, 10m or 1h, at most 6h')
+  return ms
+}
+
+function durationFlag(ms: number): string {
+  const [unit, size] = Object.entries(UNITS_MS).find(([, unitMs]) => ms % unitMs === 0) as [string, number]
+  return `${ms / size}${unit}`
+}
 
 interface SimulateFlags {
   readonly seed?: number

@@ -3,17 +3,17 @@
  * describes one run: its seed, nodes, settings and faults. Shrinking searches for a smaller plan that breaks
  * the same rule.
  */
-
 import { writeFileSync } from 'node:fs'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
 import { linePrinter } from '../../../cli/line-printer.js'
-import { painter, wantsColours } from '../../../cli/style.js'
+import { type Paint, painter, wantsColours } from '../../../cli/style.js'
+import { durationText } from '../../../cluster/text/duration.js'
 import type { Plan } from '../../sim/plan/plan.js'
+import type { OwnerExemption } from '../../sim/rules/owner-exemptions.js'
+import { StatusLine } from '../status-line.js'
 import { workLines } from '../work-lines.js'
-import { SimulationProgress } from './progress.js'
 import { counted, type SeedReport, seedJson, seedLines, summaryLine } from './report.js'
-import { Totals } from './totals.js'
-import { twoOwnersLines } from './two-owners.js'
+import { Totals, type TwoOwnersTotal } from './totals.js'
 import { PlanWorkerPool } from './worker-pool.js'
 
 export interface Plans {
@@ -107,4 +107,56 @@ async function writeDiagram(file: string, plan: Plan | undefined): Promise<void>
   const { diagramOf } = await import('../../sim/diagram/diagram.js')
   writeFileSync(file, await diagramOf(plan))
   console.error(`the diagram of seed ${plan.seed} is in ${file}`)
+}
+
+/** The progress line of `skein simulate`. */
+class SimulationProgress extends StatusLine {
+  /** Failing plans that are being shrunk. */
+  readonly shrinking = new Set<Plan>()
+
+  constructor(totals: Totals, seeds: number) {
+    const startedMs = performance.now()
+    super(() => {
+      const passedMs = performance.now() - startedMs
+      const parts = [`${totals.seeds} of ${counted(seeds)}`, durationText(passedMs)]
+      if (totals.violated > 0) parts.push(`${totals.violated} violated`)
+      if (this.shrinking.size > 0) parts.push('shrinking a failing plan')
+      else if (totals.seeds > 0)
+        parts.push(`${durationText((passedMs / totals.seeds) * (seeds - totals.seeds))} left`)
+      return parts.join(', ')
+    })
+  }
+}
+
+/** What happened, and how a user prevents it. */
+const EXEMPTIONS: Readonly<Record<OwnerExemption, readonly [situation: string, remedy: string]>> = {
+  noDataDir: [
+    'nodes without a dataDir started a second history, because they could not reach the first',
+    'give every node a dataDir, or use an arbiter',
+  ],
+  lostDataDir: [
+    'nodes that had lost their dataDir started a second history, because they could not reach the first',
+    'keep each dataDir on a lasting disk, and list three or more seeds; or use an arbiter',
+  ],
+  unstoredHistory: [
+    'seeds that had not yet stored the first history started a second one',
+    'let every seed join before you rely on units or locks, or use an arbiter',
+  ],
+  override: [
+    'an operator overrode a wait while the missing nodes ran',
+    'stop the missing nodes before you run skein found',
+  ],
+}
+
+/** Explains the time for which a unit or lock had two owners without breaking a rule. */
+function twoOwnersLines(totals: Readonly<Record<string, TwoOwnersTotal>>, paint: Paint): string[] {
+  return Object.entries(totals).flatMap(([exemption, { runs, ms, replay }]) => {
+    const [situation, remedy] = EXEMPTIONS[exemption as OwnerExemption]
+    return [
+      `${paint('yellow', 'a unit or lock had two owners')} in ${counted(runs)} for ${durationText(ms)}, which the guarantees allow`,
+      `  ${paint('bold', 'exemption')}  ${exemption}: ${situation}`,
+      `  ${paint('bold', 'remedy')}     ${remedy}`,
+      `  ${paint('bold', 'replay')}     ${replay}`,
+    ]
+  })
 }

@@ -11,8 +11,8 @@ import type * as Skein from '../../../node/index.js'
 import { LARGE_TEST_NODES } from '../bounds.js'
 import type { NodePlace, ProcessConfig } from '../host-protocol.js'
 import type { ProgramNode } from '../index.js'
+import { counted, settingText } from '../verdicts/format.js'
 import { certifiedHostsOf } from './certificates.js'
-import { mergeSettings } from './merge-settings.js'
 import { type NamedDowning, needsServices, PROFILES, type SetupFacts } from './node-setup.js'
 import type { Options, UserModules } from './program.js'
 
@@ -154,4 +154,26 @@ function managementAt(given: unknown, listen: string): Skein.ManagementOptions {
   const wanted = typeof options.listen === 'string' ? parseAddress(options.listen) : options.listen
   const isLocal = wanted === undefined || isLoopback(wanted.host)
   return { ...options, listen: { host: isLocal ? '127.0.0.1' : parseAddress(listen)!.host, port: 0 } }
+}
+
+// Describes the options of all nodes at once, including options that differ between nodes.
+
+/** An option with more distinct values is summarised by their number. */
+const LISTED_MAX = 4
+
+/** Keeps a value that all nodes share. Otherwise describes how many nodes have each value. */
+function mergeSettings(nodes: readonly Options[]): Options {
+  const paths = [...new Set(nodes.flatMap(Object.keys))]
+  return Object.fromEntries(paths.map((path) => [path, mergeValues(nodes.map((node) => node[path]))]))
+}
+
+function mergeValues(values: readonly unknown[]): unknown {
+  const counts = new Map<string, number>()
+  for (const value of values) {
+    const text = value === undefined ? 'default' : settingText(value)
+    counts.set(text, (counts.get(text) ?? 0) + 1)
+  }
+  if (counts.size === 1) return values[0]
+  if (counts.size > LISTED_MAX) return `${counts.size} different values on ${counted(values.length, 'node')}`
+  return [...counts].map(([text, count]) => `${text} on ${counted(count, 'node')}`).join(' / ')
 }

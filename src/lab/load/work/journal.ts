@@ -3,11 +3,13 @@
  * Here the coordinator is the `skein load` process, whose `ledger.ts` merges the journals.
  */
 import type { Uid } from '../../../base/address.js'
+import type { DiagnosticsMessage } from '../../../cluster/events/events.js'
 import { LOAD_BOUNDS } from '../bounds.js'
 import { FindingsLog } from '../dilation/findings-log.js'
 import type { Findings } from '../result.js'
 import { checkedName } from './flows.js'
 import { addCounts, type Latencies, noteLatency } from './latencies.js'
+import { testClockMs } from './test-clock.js'
 
 /** A call is counted in the slot in which it was due, regardless of when and where it ends. */
 export const SLOT_MS = 250
@@ -173,5 +175,38 @@ export class Journal {
     if (this.reasonsByFlow.size >= LOAD_BOUNDS.flowsMax)
       throw new Error(`cannot add flow '${flow}': the maximum is ${LOAD_BOUNDS.flowsMax} flows`)
     this.reasonsByFlow.set(checkedName(flow), new Set())
+  }
+}
+
+/** Records a node's unit, downing and error events in the journal. */
+export function noteEvent(journal: Journal, { nodeId, uid, event }: DiagnosticsMessage): void {
+  switch (event.type) {
+    case 'unitStarted':
+    case 'unitStopped':
+      journal.happened({ ...event, atMs: testClockMs(), nodeId, uid })
+      break
+    case 'downingDecision': {
+      const { strategy, decision, evidence } = event
+      const down = event.down.map((member) => ({ nodeId: member.nodeId, uid: member.uid }))
+      const why = String(evidence['why'] ?? '')
+      if (down.length > 0)
+        journal.happened({ type: 'decided', atMs: testClockMs(), nodeId, uid, strategy, decision, why, down })
+      break
+    }
+    case 'deadLetter':
+      journal.trouble(`deadLetter.${event.reason}`, event.count)
+      break
+    case 'handlerFailed':
+    case 'unitFailed':
+      journal.failure(event.type, event.error)
+      break
+    case 'snapshotConflict':
+    case 'snapshotMissing':
+    case 'storageFault':
+    case 'shortage':
+    case 'otherCluster':
+      journal.trouble(event.type, 1)
+      break
+    default:
   }
 }

@@ -1,6 +1,5 @@
 /** Builds a report figure with a caption and a selector for its cases. */
 import { element } from '../../../operate/page/element.js'
-import { drawInto } from './figure.js'
 
 export interface Drawing {
   readonly title: string
@@ -27,4 +26,23 @@ export function show({ title, text, cases }: Drawing): HTMLElement {
   choice.addEventListener('change', redraw)
   if (cases.length > 1) caption.append(choice)
   return element('figure', {}, caption, plot)
+}
+
+// Redraws plots when their container is resized.
+
+/** For smaller changes, the browser scales the existing plot. */
+const WIDTH_STEP = 8
+
+/** Calls `draw` with the container's width in pixels. Returns a function that forces a redraw. */
+function drawInto(container: HTMLElement, draw: (width: number) => Element): () => void {
+  let drawnWidth = 0
+  const redraw = (): void => {
+    drawnWidth = Math.floor(container.clientWidth)
+    container.replaceChildren(draw(drawnWidth))
+  }
+  new ResizeObserver(() => {
+    const { clientWidth } = container
+    if (clientWidth > 0 && Math.abs(clientWidth - drawnWidth) >= WIDTH_STEP) redraw()
+  }).observe(container)
+  return redraw
 }

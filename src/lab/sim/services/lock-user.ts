@@ -1,7 +1,7 @@
 /**
  * The locks of a simulated process. It competes for one, holds one for as long as it can, and keeps taking
  * one that no other node wants. It reports each grant and use to the rules, such as
- * `rules/authority/lock-exclusion.ts`.
+ * `rules/units.ts`.
  */
 import { isSkeinError } from '../../../base/errors.js'
 import type { Lock } from '../../../services/locks/lock.js'

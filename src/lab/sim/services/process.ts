@@ -2,9 +2,9 @@
  * A simulated process. It runs the production services (units, locks, leases and snapshots) on a simulated
  * member and disk, and reports what they do to the rules. `processes.ts` creates the processes of a plan.
  */
-
 import { silenceOf } from '../../../cluster/detection/targets.js'
 import type { EventOf } from '../../../cluster/events/events.js'
+import type { Arbiter } from '../../../cluster/lease/arbiter.js'
 import { RUNTIME_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { formationFacts } from '../../../membership/founding/formation-facts.js'
@@ -14,13 +14,17 @@ import { ShutdownSequence } from '../../../messaging/shutdown/shutdown-sequence.
 import { createServices, type Services } from '../../../services/assembly/services.js'
 import type { Authority } from '../../../services/authority/authority.js'
 import type { LiveDirectory } from '../../../services/directory/live-directory.js'
+import { FencedStore } from '../../../services/snapshots/fenced-store.js'
+import { SNAPSHOT_LIMITS } from '../../../services/snapshots/limits.js'
+import { ObjectBackend } from '../../../services/snapshots/object/object-backend.js'
+import type { ObjectStore } from '../../../services/snapshots/object/object-store.js'
+import type { SnapshotStore } from '../../../services/snapshots/snapshot-store.js'
 import { UNIT_LIMITS } from '../../../services/units/limits.js'
 import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
 import { hasDisk } from '../plan/plan.js'
 import type { Step } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
 import { OpenDisk, type SimulatedDisk, type SyncResult } from './disk.js'
-import { connectArbiter, connectStore } from './external-stores.js'
 import { LockUser } from './lock-user.js'
 import { SimulatedMember } from './member.js'
 import type { SimProcesses } from './processes.js'
@@ -237,4 +241,44 @@ export class SimProcess {
       }),
     )
   }
+}
+
+// Connects a simulated process to the arbiter and the shared snapshot store, under the plan's access faults.
+
+function connectArbiter(process: SimProcess): Arbiter | undefined {
+  return process.all.arbiter?.connect(() => travel(process, 'arbiter'))
+}
+
+function connectStore(process: SimProcess): SnapshotStore | undefined {
+  const { plan, objects } = process.all
+  if (!plan.settings.sharedStore) return undefined
+  const roundTrip = async <T>(operation: () => T): Promise<T> => {
+    await travel(process, 'store')
+    const result = operation()
+    await travel(process, 'store')
+    return result
+  }
+  const store: ObjectStore = {
+    get: (key) => roundTrip(() => objects.get(key)),
+    put: (key, bytes, { ifMatch, ifNoneMatch }) =>
+      roundTrip(() => {
+        const etag = objects.get(key)?.etag
+        if ((ifMatch ?? ifNoneMatch) !== undefined && ifMatch !== etag) return false
+        objects.set(key, { bytes, etag: `${Number(etag ?? 0) + 1}` })
+        return true
+      }),
+    delete: (key) => roundTrip(() => void objects.delete(key)),
+  }
+  return new FencedStore(new ObjectBackend(store, ''), () => {})
+}
+
+/** Carries a request or a response, so a write can take effect although it fails. */
+async function travel(process: SimProcess, to: 'arbiter' | 'store'): Promise<void> {
+  const { all, member } = process
+  await process.sleep(all.plan.settings.latencyMaxMs)
+  const faults = all.accessFaultsOf(member.node)
+  if (faults.includes(`${to}Refuses`)) throw new Error('connection refused')
+  if (!faults.includes(`${to}Silent`)) return
+  await new Promise<void>((resolve) => member.clock.schedule(SNAPSHOT_LIMITS.storeTimeoutMs, resolve))
+  throw new Error('timed out')
 }

@@ -5,6 +5,7 @@
  */
 import type { Uid } from '../../../base/address.js'
 import { createRandom, type Random } from '../../../base/time/random.js'
+import type { Arbiter } from '../../../cluster/lease/arbiter.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
 import type { StoredObject } from '../../../services/snapshots/object/object-store.js'
 import { type Offer, unitsOf } from '../../../services/units/allocation/offer.js'
@@ -13,7 +14,6 @@ import type { DiskFault } from '../injector.js'
 import { type FaultKind, hasDisk, type Plan } from '../plan/plan.js'
 import type { Rule, Step } from '../rules/rule.js'
 import type { SimNode, Simulation } from '../simulation.js'
-import { SimulatedArbiter } from './arbiter.js'
 import { SimulatedDisk } from './disk.js'
 import type { LockHold } from './lock-user.js'
 import { type FaultOf, ServiceNetwork } from './network.js'
@@ -170,5 +170,34 @@ export class SimProcesses implements Rule {
       hasDisk(this.plan.settings, node) &&
       previous?.hasLostDisk === false
     return new SimProcess(this, node, keepsDisk ? previousProcess.disk : new SimulatedDisk())
+  }
+}
+
+/**
+ * An external store with compare-and-swap (rule A9 in docs/internals/rules.md). Every node reaches it, on
+ * both sides of a partition.
+ */
+class SimulatedArbiter {
+  private stored: { readonly revision: string; readonly value: string } | undefined
+  private writes = 0
+
+  /** `travel` delays a request or a response, and waits while the calling process is paused. */
+  connect(travel: () => Promise<void>): Arbiter {
+    const roundTrip = async <T>(operation: () => T): Promise<T> => {
+      await travel()
+      const result = operation()
+      await travel()
+      return result
+    }
+    return {
+      description: 'the simulated arbiter',
+      read: () => roundTrip(() => this.stored),
+      compareAndSwap: (expected, value) =>
+        roundTrip(() => {
+          if (expected !== this.stored?.revision) return undefined
+          this.stored = { revision: String(++this.writes), value }
+          return this.stored.revision
+        }),
+    }
   }
 }

@@ -1,8 +1,9 @@
-// The public snapshot store for Redis. It implements `ObjectStore` with hashes and Lua scripts.
+/** The public snapshot store for Redis. It implements `ObjectStore` with hashes and Lua scripts. */
 import { randomUUID } from 'node:crypto'
-import { SkeinError } from '../../../base/errors.js'
+import { errorText, SkeinError } from '../../../base/errors.js'
 import { optionsCheck } from '../../../base/options/argument.js'
 import { flag } from '../../../base/options/checks.js'
+import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { claimantOf } from '../model/claimant.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import {
@@ -14,17 +15,8 @@ import {
 } from './object-snapshots.js'
 import type { ObjectStore } from './object-store.js'
 import { redisChanges, type Send } from './redis-changes.js'
-import {
-  type IoRedisClient,
-  keyPrefixOf,
-  type RedisClient,
-  readsFromReplicas,
-  senderOf,
-  withKeyPrefix,
-} from './redis-clients.js'
 import { keySpaceStore } from './redis-key-spaces.js'
-import { checkServer } from './redis-server-check.js'
-import { RequestTimer, withTimeouts } from './request-timeouts.js'
+import { RequestTimer, timedRequest, withTimeouts } from './request-timeouts.js'
 
 export type { IoRedisClient, RedisClient }
 
@@ -110,4 +102,149 @@ function redisObjects(send: Send): ObjectStore {
       await send(signal, 'DEL', key)
     },
   }
+}
+
+// Sends commands through a client of `redis` or `ioredis`, as the application has configured it.
+
+/** A connected client of the package `redis`, version 5 or later. */
+interface RedisClient {
+  sendCommand(
+    args: readonly (string | Buffer)[],
+    options?: { readonly typeMapping?: Readonly<Record<number, unknown>> },
+  ): Promise<unknown>
+}
+
+/** A client of the package `ioredis`. */
+interface IoRedisClient {
+  callBuffer(command: string, ...args: (string | Buffer)[]): Promise<unknown>
+}
+
+type Client = RedisClient | IoRedisClient
+
+/** The options that raw commands do not honour, or that endanger the store. */
+interface Configured {
+  /** A pool of `redis` has no `options`. */
+  readonly _keyPrefix?: string | Buffer
+  readonly options?: {
+    readonly keyPrefix?: string | Buffer
+    readonly enableAutoPipelining?: boolean
+    readonly scaleReads?: unknown
+  }
+}
+
+/** The RESP type of a bulk string. Mapping it to Buffer keeps replies binary. */
+const BLOB = 36
+
+/** Throws `ERR_SKEIN_INVALID_OPTION` for a kind of client that cannot work. */
+function senderOf(client: Client): Send {
+  // Check this first: `ioredis` also has a `sendCommand`, with other parameters.
+  if (isIoRedis(client)) return ioRedisSender(client)
+  const expected = 'a client from createClient() of redis, or a client of ioredis'
+  // The cluster and sentinel clients of `redis` take the command as their third and second argument.
+  if (client?.sendCommand?.length > 2)
+    throw new InvalidOptionError('client', 'a cluster or sentinel client', expected)
+  if (client?.constructor?.name === 'RedisLegacyClient')
+    throw new InvalidOptionError('client', 'a legacy() client', expected)
+  return (abortSignal, ...args) => {
+    const options = { typeMapping: { [BLOB]: Buffer }, abortSignal }
+    return client.sendCommand(args, options)
+  }
+}
+
+function isIoRedis(client: Client): client is IoRedisClient {
+  return typeof (client as Partial<IoRedisClient> | undefined)?.callBuffer === 'function'
+}
+
+function ioRedisSender(client: IoRedisClient): Send {
+  // With automatic pipelining, `callBuffer` loses the name of its command.
+  if ((client as Configured).options?.enableAutoPipelining)
+    return (_signal, command, ...args) =>
+      Reflect.get(client, `${command.toLowerCase()}Buffer`).apply(client, args)
+  return (_signal, command, ...args) => client.callBuffer(command.toLowerCase(), ...args)
+}
+
+/** The prefix that the sender must add. `ioredis` adds its own to raw commands, and `redis` does not. */
+function keyPrefixOf(client: Client): Buffer | undefined {
+  const { _keyPrefix, options } = (client ?? {}) as Configured
+  const keyPrefix = _keyPrefix ?? options?.keyPrefix ?? ''
+  return isIoRedis(client) || keyPrefix.length === 0 ? undefined : Buffer.from(keyPrefix)
+}
+
+/** For commands with exactly one key. */
+function withKeyPrefix(send: Send, keyPrefix: Buffer): Send {
+  return (signal, command, ...args) => {
+    const at = command === 'EVAL' ? 2 : 0
+    return send(signal, command, ...args.with(at, Buffer.concat([keyPrefix, Buffer.from(args[at]!)])))
+  }
+}
+
+function readsFromReplicas(client: Client): boolean {
+  return ((client as Configured).options?.scaleReads ?? 'master') !== 'master'
+}
+
+// Refuses a Redis that may lose what it has acknowledged. Settings can change at run time, so each claim checks.
+
+type Facts = ReadonlyMap<string, string | undefined>
+
+const SYNC_REMEDY =
+  'Set appendonly yes, appendfsync always and no-appendfsync-on-rewrite no, or accept the risk with acceptUnsyncedWrites: true'
+
+/** Managed servers and ACLs often deny CONFIG, and some deny INFO. The check uses what the other one shows. */
+async function checkServer(send: Send, timeoutMs: number, acceptsUnsynced: boolean): Promise<void> {
+  // Safety: INFO comes last, so that a lost connection cannot pass for a denied CONFIG.
+  const [config, info] = await timedRequest('INFO', timeoutMs, (signal) =>
+    Promise.allSettled([
+      acceptsUnsynced ? [] : send(signal, 'CONFIG', 'GET', '*append*'),
+      send(signal, 'INFO'),
+    ]),
+  )
+  const facts: Facts = new Map([
+    ...(info.status === 'fulfilled' ? infoFields(info.value) : []),
+    ...(config.status === 'fulfilled' ? settingsIn(config.value) : []),
+  ])
+  refuseEviction(facts)
+  if (!acceptsUnsynced) refuseUnsynced(facts, info.status === 'rejected' ? info.reason : undefined)
+}
+
+/** Safety: if Redis evicted a claim, an earlier owner could write again. */
+function refuseEviction(facts: Facts): void {
+  const policy = facts.get('maxmemory_policy')
+  if (policy?.startsWith('allkeys-') !== true || facts.get('maxmemory') === '0') return
+  throw refusal(
+    `Redis evicts any key when its memory is full (maxmemory-policy ${policy}), and could lose the ownership of units`,
+    'Set maxmemory-policy to noeviction, or use a Redis that is not a cache',
+  )
+}
+
+function refuseUnsynced(facts: Facts, infoError: unknown): void {
+  const appendOnly = facts.get('appendonly') ?? facts.get('aof_enabled')
+  if (appendOnly === undefined)
+    throw refusal(
+      `Redis does not show whether it has an append-only file${infoError ? ` (${errorText(infoError)})` : ''}`,
+      'Check the connection and allow INFO, or accept the risk of lost saves with acceptUnsyncedWrites: true',
+      infoError,
+    )
+  const sync = facts.get('appendfsync') ?? 'always'
+  const lossy = (setting: string) =>
+    refusal(`Redis loses acknowledged saves in a crash (${setting})`, SYNC_REMEDY)
+  if (appendOnly !== 'yes' && appendOnly !== '1') throw lossy('appendonly no')
+  if (sync !== 'always') throw lossy(`appendfsync ${sync}`)
+  if (facts.get('no-appendfsync-on-rewrite') === 'yes') throw lossy('no-appendfsync-on-rewrite yes')
+}
+
+function refusal(what: string, remedy: string, cause?: unknown): SkeinError {
+  return new SkeinError('ERR_SKEIN_STORAGE', `${what}; nothing was claimed. ${remedy}`, {
+    cause,
+    retryable: true,
+  })
+}
+
+function infoFields(reply: unknown): (readonly [string, string | undefined])[] {
+  return `${reply}`.split(/\r?\n/).map((line) => line.split(':', 2) as [string, string | undefined])
+}
+
+/** RESP2 replies with a list of names and values, and RESP3 with a map. */
+function settingsIn(reply: unknown): (readonly [string, string])[] {
+  const words: unknown[] = Array.isArray(reply) ? reply : Object.entries(reply ?? {}).flat()
+  return words.flatMap((name, i) => (i % 2 === 0 ? [[`${name}`, `${words[i + 1]}`] as const] : []))
 }

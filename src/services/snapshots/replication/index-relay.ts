@@ -8,17 +8,15 @@
  * Safety does not depend on which node relays. Each round starts after the requests that it serves, and
  * counts the same quorum of voters as the owner would (A4). Rule numbers refer to docs/internals/rules.md.
  */
-
 import { isUid, type Uid } from '../../../base/address.js'
-import { waitAtMost } from '../../../base/time/delays.js'
+import type { ShellClock } from '../../../base/time/clock.js'
+import { sleep, waitAtMost } from '../../../base/time/delays.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../membership/model/model.js'
 import { sizesOf } from '../../../membership/model/size-thresholds.js'
 import type { Authority, IndexQuorum } from '../../authority/authority.js'
 import { isStamp } from '../../authority/codec.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
-import { askQuorum } from './ask-quorum.js'
-import { Batches } from './batches.js'
 import type { HolderIndex } from './holder-index.js'
 import type { ReplicaClient } from './replica-client.js'
 import {
@@ -235,4 +233,117 @@ function pagesOf<T>(items: readonly T[]): readonly (readonly T[])[] {
   return Array.from({ length: Math.ceil(items.length / size) }, (_, i) =>
     items.slice(i * size, (i + 1) * size),
   )
+}
+
+// Asks the shortest prefix of the members that is a quorum, and the rest after a failure or a delay.
+// `IndexRelay` uses it, so that a round in a large cluster need not contact every member.
+
+/** `isQuorum` visits all voters, so a round calls it only about this often, not for each reply. */
+const QUORUM_CHECKS_MAX = 16
+
+interface QuorumRound {
+  /** In order of preference. */
+  readonly members: readonly Uid[]
+  readonly clock: ShellClock
+  /** Liveness: the remaining members are asked after this time, or as soon as a chosen one fails. */
+  readonly hedgeMs: number
+  isQuorum(uids: ReadonlySet<Uid>): boolean
+  /** Resolves with true if the member has done what was asked. */
+  ask(uid: Uid): Promise<boolean>
+}
+
+/** Resolves with true once a quorum has succeeded, and with false if too many members have failed. */
+function askQuorum({ members, clock, hedgeMs, isQuorum, ask }: QuorumRound): Promise<boolean> {
+  if (!isQuorum(new Set(members))) return Promise.resolve(false)
+  const prefixLength = shortestQuorum(members, isQuorum)
+  const stride = Math.ceil(members.length / QUORUM_CHECKS_MAX)
+  const succeeded = new Set<Uid>()
+  let [asked, replied, isMet] = [0, 0, false]
+  return new Promise((resolve, reject) => {
+    const hedge = clock.schedule(hedgeMs, () => askUpTo(members.length))
+    const onReply = (uid: Uid, hasSucceeded: boolean) => {
+      if (isMet) return
+      replied += 1
+      if (hasSucceeded) succeeded.add(uid)
+      else askUpTo(members.length)
+      if (replied === asked || succeeded.size === prefixLength || replied % stride === 0)
+        isMet = isQuorum(succeeded)
+      if (!isMet && replied < members.length) return
+      hedge.cancel()
+      resolve(isMet)
+    }
+    const askUpTo = (end: number) => {
+      for (const uid of members.slice(asked, end))
+        ask(uid).then((hasSucceeded) => onReply(uid, hasSucceeded), reject)
+      asked = end
+    }
+    askUpTo(prefixLength)
+  })
+}
+
+/** The length of the shortest prefix that is a quorum, by binary search. */
+function shortestQuorum(members: readonly Uid[], isQuorum: QuorumRound['isQuorum']): number {
+  let [low, high] = [1, members.length]
+  while (low < high) {
+    const middle = (low + high) >> 1
+    if (isQuorum(new Set(members.slice(0, middle)))) high = middle
+    else low = middle + 1
+  }
+  return high
+}
+
+interface Round<Item, Result> {
+  /** By their JSON text, so that a retry adds no work. */
+  readonly items: Map<string, Item>
+  readonly result: Promise<Result>
+}
+
+/**
+ * Combines concurrent calls into bounded rounds, which run one at a time. `IndexRelay` uses it to serve the
+ * index requests of many units with one quorum round.
+ */
+class Batches<Item, Result> {
+  /** The rounds that have not started yet. Only the last one can have room. */
+  readonly #waiting: Round<Item, Result>[] = []
+  #lastRound: Promise<unknown> = Promise.resolve()
+  #hasWarned = false
+
+  /** `gatherMs`: how long a round waits for further items. */
+  constructor(
+    private readonly runtime: ServiceRuntime,
+    private readonly gatherMs: () => number,
+    private readonly run: (items: readonly Item[]) => Promise<Result>,
+  ) {}
+
+  /** Safety: the result is that of a round that starts after this call. Undefined if the queue is full. */
+  add(item: Item): Promise<Result> | undefined {
+    const key = JSON.stringify(item)
+    const round =
+      this.#waiting.find(({ items }) => items.has(key) || items.size < SNAPSHOT_LIMITS.indexRoundUnits) ??
+      (this.#waiting.length < SNAPSHOT_LIMITS.indexRoundsMax ? this.#enqueue() : this.#refuse())
+    round?.items.set(key, item)
+    return round?.result
+  }
+
+  #enqueue(): Round<Item, Result> {
+    const items = new Map<string, Item>()
+    const result = this.#lastRound.then(async () => {
+      await sleep(this.runtime.clock, this.gatherMs())
+      this.#waiting.shift()
+      if (this.#waiting.length === 0) this.#hasWarned = false
+      return this.run([...items.values()])
+    })
+    this.#lastRound = result.catch(() => {})
+    this.#waiting.push({ items, result })
+    return { items, result }
+  }
+
+  #refuse(): undefined {
+    if (this.#hasWarned) return
+    this.#hasWarned = true
+    this.runtime.logger.warn(
+      { unitsMax: SNAPSHOT_LIMITS.indexRoundUnits * SNAPSHOT_LIMITS.indexRoundsMax },
+      'the snapshot index queue is full, so owners must retry their claims and saves. Check for slow disks',
+    )
+  }
 }

@@ -1,20 +1,18 @@
-// Assembles the replicated snapshot store of a node that has a `dataDir`.
-
+/** Assembles the replicated snapshot store of a node that has a `dataDir`. */
 import type { Explained, SnapshotFacts } from '../../../cluster/diagnostics/explanation.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../../membership/model/downing-strategy.js'
 import type { Member } from '../../../membership/model/model.js'
 import type { Authority } from '../../authority/authority.js'
-import type { SyncedDirectory } from '../../directory/directory.js'
+import type { Directory, SyncedDirectory } from '../../directory/directory.js'
 import { FencedStore, type OnMissing } from '../fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { LoggedDisk, SnapshotMeta, SnapshotPosition } from '../model/backend.js'
 import type { AffiliationOf } from '../model/foreign-snapshots.js'
 import type { Snapshot, SnapshotStore } from '../snapshot-store.js'
 import { AvoidedDisks } from './avoided-disks.js'
-import { snapshotHealth } from './health.js'
 import { HolderChanges } from './holder-changes.js'
-import { HolderIndex } from './holder-index.js'
+import { HolderIndex, holdingsIn } from './holder-index.js'
 import { IndexRelay } from './index-relay.js'
 import { ReplicaRepair } from './repair.js'
 import { ReplicaClient } from './replica-client.js'
@@ -177,4 +175,43 @@ function summarizerOf(disk: ReplicatedOptions['disk'], awaitedNodeIds: Witnesses
     const summaries = await summarizeDisk(disk, units)
     return summaries.map((one, i) => ({ ...one, awaits: awaitedNodeIds(units[i]!) }))
   }
+}
+
+const NAMES_MAX = 5
+
+/** Summarises the health of this node's snapshots for `explain()`. */
+export function snapshotHealth(
+  directory: Directory,
+  nodeId: string,
+  fault: string | undefined,
+  avoided: readonly string[] = [],
+): Explained<SnapshotFacts> {
+  const holdings = [...holdingsIn(directory)]
+  const elsewhere = holdings.filter(([, { owner, at }]) => owner.nodeId === nodeId && !at.includes(nodeId))
+  const uncopied = holdings.filter(([, { at }]) => at.length === 1 && at[0] === nodeId)
+  const sentences = [
+    fault === undefined
+      ? 'the disk of this node accepts snapshots'
+      : `the disk of this node cannot save snapshots: ${fault}`,
+    ...(elsewhere.length === 0 ? [] : [`other members hold the state of ${namesOf(elsewhere)} instead`]),
+    ...(uncopied.length === 0
+      ? []
+      : [`no other member has a copy of ${namesOf(uncopied)}: add a member with a dataDir`]),
+    ...(avoided.length === 0
+      ? []
+      : [`saves avoid the slow or failing disk of ${namesOf(avoided.map((name) => [name]))} if they can`]),
+  ]
+  const counts = { elsewhere: elsewhere.length, uncopied: uncopied.length }
+  return {
+    fault,
+    ...counts,
+    ...(avoided.length > 0 && { avoided: avoided.length }),
+    why: sentences.join('; '),
+  }
+}
+
+function namesOf(holdings: readonly (readonly [name: string, unknown?])[]): string {
+  const names = holdings.slice(0, NAMES_MAX).map(([name]) => name)
+  const others = holdings.length - names.length
+  return names.join(', ') + (others === 0 ? '' : ` and ${others} more`)
 }

@@ -6,13 +6,11 @@
  * they have answered. It names all known owners and holders for `foundedMs`. After that, and up to
  * `removalMs`, it names only those that are known to be back.
  */
-
 import type { Uid } from '../../../base/address.js'
 import { AwakeTime } from '../../../base/time/awake-time.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { HolderIndex } from './holder-index.js'
-import { LateJoin } from './late-join.js'
 
 /** In an older cluster, a unit without an entry counts as new, and returning nodes no longer delay it. */
 const YOUNG_CLUSTER_MS = 60_000
@@ -136,5 +134,39 @@ export class ReturningMembers {
   #isAboutToJoin(nodeId: string): boolean {
     const isFounder = this.#runtime.cluster.self.uid === this.#founder
     return isFounder && this.#returning.has(nodeId) && !this.#arrivals.has(nodeId)
+  }
+}
+
+/**
+ * Detects that this node had to wait to join, so that others may be just behind it. A sole seed that has lost
+ * its disk forms a cluster at once, and a unit's holder may then join just after its new owner.
+ */
+class LateJoin {
+  readonly #sinceLateJoin: AwakeTime
+  #joiningSinceMs: number | undefined
+
+  constructor({ cluster, clock }: ServiceRuntime) {
+    const { lateJoinMs } = SNAPSHOT_LIMITS
+    this.#sinceLateJoin = new AwakeTime(clock)
+    for (const type of ['listening', 'rejoining'] as const)
+      cluster.on(type, () => {
+        this.#joiningSinceMs ??= clock.nowMs()
+      })
+    // A founder already knows which other nodes are waiting.
+    cluster.on('clusterFounded', () => {
+      this.#joiningSinceMs = undefined
+    })
+    for (const type of ['memberJoined', 'memberUp'] as const)
+      cluster.on(type, () => {
+        if (this.#joiningSinceMs === undefined) return
+        if (clock.nowMs() >= this.#joiningSinceMs + lateJoinMs) this.#sinceLateJoin.start(lateJoinMs)
+        this.#joiningSinceMs = undefined
+      })
+    cluster.on('closed', () => this.#sinceLateJoin.stop())
+  }
+
+  /** True for `lateJoinMs` after a join that took at least as long. `elapsedMs` is infinite otherwise. */
+  get mayOthersFollow(): boolean {
+    return Number.isFinite(this.#sinceLateJoin.elapsedMs)
   }
 }

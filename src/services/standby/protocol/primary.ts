@@ -6,20 +6,21 @@
  * Rule numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../base/address.js'
-import { chooseStandby, drawbackOf, type Place } from './choice.js'
-import { CopyLink } from './copy-link.js'
+import type { Member } from '../../../membership/model/model.js'
+import { machineOf } from '../../../membership/model/site.js'
 import type { CopyStore } from './copy-store.js'
 import {
   type Answer,
   type Call,
+  type Change,
   type Emit,
+  type Entry,
   type NamedCopies,
   STANDBY_LIMITS,
   type TermId,
   type Update,
   type Value,
 } from './messages.js'
-import { Takeover } from './takeover.js'
 
 export interface PrimaryView {
   readonly self: Place
@@ -254,4 +255,128 @@ export class Primary {
 
 function areSame(a: NamedCopies | undefined, b: NamedCopies): boolean {
   return a?.term === b.term && a.uids.length === b.uids.length && a.uids.every((uid) => b.uids.includes(uid))
+}
+
+// Which member should be the standby, which keeps a copy of the coordinator's table of units and locks (B3).
+// Rule numbers refer to docs/internals/rules.md.
+
+export type Place = Pick<Member, 'uid' | 'address' | 'status' | 'upNumber' | 'host' | 'zone' | 'dataCenter'>
+
+/** Lower is better. A standby should outlive the coordinator, but each grant waits for a round trip to it. */
+function drawbackOf(member: Place, coordinator: Place): number {
+  const isLeaving = member.status !== 'up'
+  const sharesHost = machineOf(member) === machineOf(coordinator)
+  const isRemote = member.dataCenter !== coordinator.dataCenter
+  const sharesZone = member.zone === coordinator.zone
+  return 8 * Number(isLeaving) + 4 * Number(sharesHost) + 2 * Number(isRemote) + Number(sharesZone)
+}
+
+/** Among equals the oldest wins, because it is likely to be the next coordinator. */
+function chooseStandby(members: readonly Place[], coordinator: Place): Place | undefined {
+  const isBetter = (a: Place, b: Place) =>
+    (drawbackOf(a, coordinator) - drawbackOf(b, coordinator) || a.upNumber - b.upNumber) < 0
+  let best: Place | undefined
+  for (const member of members) if (best === undefined || isBetter(member, best)) best = member
+  return best
+}
+
+/**
+ * What the coordinator has yet to send to one standby. Changes of one key are merged while they wait.
+ * `Primary` numbers the changes of its table with rising *positions*, and has one link for each standby. A
+ * new link starts with all keys unsent, and so copies the whole table, page by page.
+ */
+class CopyLink {
+  /** The copy has all changes up to this position. It is -1 until the copy has the whole table. */
+  acknowledged = -1
+  /** The copy may have missed an update, so it gets no further one. */
+  hasFailed = false
+  /** The update in flight, and the position that it completes. */
+  inFlight: { readonly update: Update; readonly position: number } | undefined
+  #isStarted = false
+  /** The unsent keys in order, each with the position of its first unsent change. */
+  readonly #unsent: Map<string, number>
+
+  constructor(
+    readonly uid: Uid,
+    private readonly entries: ReadonlyMap<string, Value>,
+  ) {
+    this.#unsent = new Map([...entries.keys()].map((key) => [key, 0]))
+  }
+
+  changed(key: string, position: number): void {
+    if (!this.hasFailed && !this.#unsent.has(key)) this.#unsent.set(key, position)
+  }
+
+  /** Starts the update `number`. `position` is that of the table's last change. */
+  take({ history, term }: TermId, number: number, position: number): Update {
+    const changes: Change[] = []
+    let completed = position
+    for (const [key, since] of this.#unsent) {
+      if (changes.length === STANDBY_LIMITS.pageEntries) {
+        // The page is full, so it completes only the positions before the oldest change that is left.
+        completed = since - 1
+        break
+      }
+      changes.push([key, this.entries.get(key) ?? null])
+      this.#unsent.delete(key)
+    }
+    const update = { type: 'update', history, term, number, isFirst: !this.#isStarted, changes } as const
+    this.#isStarted = true
+    this.inFlight = { update, position: completed }
+    return update
+  }
+}
+
+interface Reader {
+  readonly entries: Entry[]
+  /** When the next page is to be requested. It is infinite while a call is in flight. */
+  dueMs: number
+}
+
+/**
+ * B2: a new coordinator recovers the table of units and locks. It reads all copies that its first record
+ * names, and uses the first that arrives in full. Reading *seals* a copy: it then refuses updates of earlier
+ * terms. Rule numbers refer to docs/internals/rules.md.
+ */
+class Takeover {
+  readonly #readers: Map<Uid, Reader>
+
+  constructor(
+    private readonly id: TermId,
+    private readonly copies: NamedCopies,
+    private readonly emit: Emit,
+  ) {
+    this.#readers = new Map(copies.uids.map((uid) => [uid, { entries: [], dueMs: Number.NEGATIVE_INFINITY }]))
+  }
+
+  /** Returns when the next call is due. */
+  step(nowMs: number): number {
+    let nextMs = Number.POSITIVE_INFINITY
+    for (const [to, reader] of this.#readers) {
+      if (reader.dueMs <= nowMs) {
+        reader.dueMs = Number.POSITIVE_INFINITY
+        const call = {
+          type: 'seal',
+          ...this.id,
+          of: this.copies.term,
+          offset: reader.entries.length,
+        } as const
+        this.emit({ type: 'call', to, call })
+      }
+      nextMs = Math.min(nextMs, reader.dueMs)
+    }
+    return nextMs
+  }
+
+  answered(from: Uid, answer: Answer | undefined, nowMs: number): void {
+    const reader = this.#readers.get(from)
+    if (reader === undefined) return
+    if (typeof answer === 'boolean') return void this.#readers.delete(from)
+    reader.dueMs = answer === undefined ? nowMs + STANDBY_LIMITS.retryMs : nowMs
+    if (answer === undefined) return
+    reader.entries.push(...answer)
+    if (answer.length === STANDBY_LIMITS.pageEntries) return
+    this.#readers.clear()
+    this.emit({ type: 'recovered', entries: reader.entries })
+  }
 }

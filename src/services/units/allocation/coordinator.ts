@@ -9,7 +9,6 @@
  * that offer them, and revokes those that should move. A revoked unit is free once its holder reports that it
  * stopped.
  */
-
 import type { Uid } from '../../../base/address.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import { memoized } from '../../../membership/model/memoized.js'
@@ -17,8 +16,7 @@ import type { ClusterState, Member, MemberStatus } from '../../../membership/mod
 import { siteOf } from '../../../membership/model/site.js'
 import { isObsoleteOffer } from '../../../wire/previous-release.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { Eligibility } from './eligibility.js'
-import { ASSIGNMENT_MAX, type TermStart } from './fencing-token.js'
+import { ASSIGNMENT_MAX, fencingToken, type TermStart, termAt, termOf } from './fencing-token.js'
 import {
   type AllocationEffect,
   type AllocationMessage,
@@ -32,7 +30,6 @@ import { type Offer, unitsOf } from './offer.js'
 import { type Candidate, chooseOwner, type Sited, successorOf } from './placement.js'
 import type { RecentRemovals } from './recent-removals.js'
 import { ShardAllocation } from './shard-allocation.js'
-import { UnitTokens } from './unit-tokens.js'
 
 /** Members with these statuses may hold units. */
 const HOLDING_STATUSES: ReadonlySet<MemberStatus> = new Set(['up', 'leaving', 'exiting', 'down'])
@@ -475,4 +472,128 @@ function isMoving(unit: string, holders: readonly MemberRecord[] | undefined): b
 
 function offersMatch(a: Offer, b: Offer): boolean {
   return a.placement === b.placement && a.shards === b.shards
+}
+
+interface Selection {
+  readonly eligible: readonly Candidate[]
+  /** Members that cannot load the states, although others can. */
+  readonly outdated: ReadonlySet<Uid>
+}
+
+/** Selects the members that may get each unit of a group: those that can load its states, if there are any. */
+class Eligibility {
+  readonly #byVersion = new Map<number, Selection>()
+
+  /** `stateVersions` has the highest version in each unit. `narrow` applies less important preferences. */
+  constructor(
+    private readonly takers: readonly Candidate[],
+    private readonly stateVersions: ReadonlyMap<string, number>,
+    private readonly narrow: (members: readonly Candidate[]) => readonly Candidate[],
+  ) {}
+
+  /** The members that may get a unit without versioned states. */
+  get all(): readonly Candidate[] {
+    return this.#select(0).eligible
+  }
+
+  of(unit: string): readonly Candidate[] {
+    return this.#select(this.#versionOf(unit)).eligible
+  }
+
+  isMisplaced(unit: string, holder: Uid): boolean {
+    return this.#select(this.#versionOf(unit)).outdated.has(holder)
+  }
+
+  /** In this order, units that can run anywhere do not use up the share of the few members that others need. */
+  mostRestrictedFirst(units: readonly string[]): readonly string[] {
+    if (new Set(this.takers.map(declaredVersion)).size === 1) return units
+    return [...units].sort((a, b) => this.of(a).length - this.of(b).length)
+  }
+
+  #versionOf(unit: string): number {
+    return this.stateVersions.get(unit) ?? 0
+  }
+
+  #select(version: number): Selection {
+    const known = this.#byVersion.get(version)
+    if (known !== undefined) return known
+    const able = this.takers.filter((one) => declaredVersion(one) >= version)
+    const outdated = able.length === 0 ? [] : this.takers.filter((one) => declaredVersion(one) < version)
+    const selection = {
+      eligible: this.narrow(able.length === 0 ? this.takers : able),
+      outdated: new Set(outdated.map(({ uid }) => uid)),
+    }
+    this.#byVersion.set(version, selection)
+    return selection
+  }
+}
+
+function declaredVersion({ offer }: Candidate): number {
+  return offer.stateVersion ?? 0
+}
+
+const TOKENS_PER_ASSIGNMENT = fencingToken(0, 1)
+
+/** A token that is further ahead shows that wall clocks disagree, so waiting for the date is pointless. */
+const LEAD_MAX_MS = 5000
+
+/** A term can follow its predecessor by this much if elections fail. A larger step comes from another history. */
+const TERM_STEP_MAX = 3
+
+/**
+ * The fencing tokens that a coordinator gives to units in one term (T1 in docs/internals/rules.md). A token
+ * should not be ahead of the wall clock, because a cluster that has lost all its state starts again from the
+ * clock, and its tokens must still be higher.
+ */
+export class UnitTokens {
+  /** No token of this term or an earlier one is higher. */
+  highest: number
+  /** Above all tokens of earlier terms, even unknown ones. */
+  readonly #start: number
+  /** The first token of each unit in this term is above this. */
+  #floor: number
+  readonly #lastByUnit = new Map<string, number>()
+  /** The second of the highest token that this term has used. */
+  #usedSecond = 0
+
+  constructor(private readonly term: TermStart) {
+    this.highest = this.#floor = this.#start = fencingToken(term.number, term.assignmentNumbers)
+  }
+
+  /**
+   * Terms count seconds, so quick elections take them ahead of the date. Tokens then continue from the
+   * highest one of the previous coordinator instead. To be called before the first assignment.
+   */
+  continueFrom(previous: { readonly term: number; readonly highest: number }, dateMs: number): void {
+    if (this.term.number > Math.max(previous.term, termAt(dateMs).number) + TERM_STEP_MAX) return
+    this.highest = this.#floor = Math.min(this.#start, previous.highest)
+  }
+
+  /** The token of the unit's next assignment. */
+  next(unit: string, dateMs: number): number {
+    const { number, assignmentNumbers } = termAt(dateMs)
+    const byDate = Math.min(this.#start, fencingToken(number, assignmentNumbers))
+    return Math.max(this.#lastByUnit.get(unit) ?? this.#floor, byDate) + TOKENS_PER_ASSIGNMENT
+  }
+
+  /**
+   * For how long that token is ahead of the date. It is 0 if that exceeds `LEAD_MAX_MS`, or did when a token of
+   * the same second was used.
+   */
+  waitMs(token: number, dateMs: number): number {
+    if (termOf(token) <= this.#usedSecond) return 0
+    const leadMs = termOf(token) * 1000 - dateMs
+    return leadMs > LEAD_MAX_MS ? 0 : Math.max(0, Math.ceil(leadMs))
+  }
+
+  /** The token's assignment number in this term. It is below 1 if the term cannot express the token. */
+  numberOf(token: number): number {
+    return (token - fencingToken(this.term.number, 0)) / TOKENS_PER_ASSIGNMENT
+  }
+
+  use(unit: string, token: number): void {
+    this.#lastByUnit.set(unit, token)
+    this.#usedSecond = Math.max(this.#usedSecond, termOf(token))
+    this.highest = Math.max(this.highest, token)
+  }
 }

@@ -5,15 +5,13 @@
  *
  * `UnitService` feeds it inputs and performs its effects.
  */
-
-import type { Uid } from '../../../base/address.js'
+import { startOf, type Uid } from '../../../base/address.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import { memoized } from '../../../membership/model/memoized.js'
 import type { ClusterEvent, ClusterState } from '../../../membership/model/model.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { Coordinator } from './coordinator.js'
 import { termAt, termStart } from './fencing-token.js'
-import { LatestDate } from './latest-date.js'
 import type {
   AllocationEffect,
   AllocationInput,
@@ -268,5 +266,32 @@ export class AllocationMachine {
   get #needsNewTerm(): boolean {
     const { term, isExhausted } = this.#coordinator
     return term !== undefined && (isExhausted || this.#highestForeignTerm >= term.number)
+  }
+}
+
+/**
+ * Estimates the date from the most advanced wall clock among the members. Each uid contains its start time,
+ * so one clock that is behind has no effect.
+ *
+ * The allocation machine derives terms from this date. A date that is behind could give fencing tokens below
+ * those of an earlier cluster.
+ */
+class LatestDate {
+  /** The offset from this process's monotonic clock to the date. */
+  #offsetMs: number
+
+  /** `sinceMs`: when this member started, on the monotonic clock. */
+  constructor(self: Uid, sinceMs: number) {
+    this.#offsetMs = startOf(self) - sinceMs
+  }
+
+  /** Records that this incarnation has started by `nowMs`. */
+  see(uid: Uid, nowMs: number): void {
+    this.#offsetMs = Math.max(this.#offsetMs, startOf(uid) - nowMs)
+  }
+
+  /** Milliseconds since 1970. */
+  at(nowMs: number): number {
+    return this.#offsetMs + nowMs
   }
 }

@@ -2,10 +2,10 @@
  * Runs the entities of one shard. An entity starts with its first message or, if remembered, with the shard.
  * It stops on `passivate()`, after an idle timeout, or when its snapshot is `null`.
  */
-
 import { SkeinError } from '../../../base/errors.js'
 import { refuseGenerator } from '../../../base/options/generator.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
+import { sharedController, whenAborted } from '../../../base/options/signals.js'
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import type { ShellClock } from '../../../base/time/clock.js'
 import { withTimeout } from '../../../base/time/with-timeout.js'
@@ -42,8 +42,7 @@ import {
 } from './entity-instance.js'
 import { answerQuery, type EntityInfo } from './entity-list.js'
 import type { EntityStates } from './entity-states.js'
-import { IdleTracker } from './idle-tracker.js'
-import { ShardStop } from './shard-stop.js'
+import type { Interrupted } from './handoff-drain.js'
 
 /** An entity that is starting, running or stopping. */
 class Resident {
@@ -563,4 +562,145 @@ export class Entities {
 
 function copyOf(state: Uint8Array | undefined): Uint8Array | undefined {
   return state && new Uint8Array(state)
+}
+
+/**
+ * Tracks idle entities in the order in which they became idle, with one timer for all. A shard uses it for
+ * `passivateAfterMs`. All entries have the same timeout, so the first in the map expires first.
+ */
+export class IdleTracker<T> {
+  readonly #sinceMs = new Map<T, number>()
+  readonly #clock: ShellClock
+  readonly #afterMs: number | undefined
+  readonly #onExpired: (entry: T) => void
+  #timer: { cancel(): void } | undefined
+  #isOver = false
+
+  /** An entry is removed and passed to `onExpired` after `afterMs`. Undefined disables the tracking. */
+  constructor(clock: ShellClock, afterMs: number | undefined, onExpired: (entry: T) => void) {
+    this.#clock = clock
+    this.#afterMs = afterMs
+    this.#onExpired = onExpired
+  }
+
+  /** Adding an existing entry does not reset its idle time. */
+  add(entry: T): void {
+    if (this.#afterMs === undefined || this.#isOver || this.#sinceMs.has(entry)) return
+    this.#sinceMs.set(entry, this.#clock.nowMs())
+    this.#timer ??= this.#clock.schedule(this.#afterMs, () => this.#expire(this.#afterMs!))
+  }
+
+  delete(entry: T): void {
+    this.#sinceMs.delete(entry)
+  }
+
+  end(): void {
+    this.#isOver = true
+    this.#timer?.cancel()
+    this.#sinceMs.clear()
+  }
+
+  #expire(afterMs: number): void {
+    this.#timer = undefined
+    const nowMs = this.#clock.nowMs()
+    for (const [entry, sinceMs] of this.#sinceMs) {
+      const leftMs = sinceMs + afterMs - nowMs
+      if (leftMs > 0) {
+        this.#timer = this.#clock.schedule(leftMs, () => this.#expire(afterMs))
+        return
+      }
+      this.#sinceMs.delete(entry)
+      this.#onExpired(entry)
+    }
+  }
+}
+
+interface StopPorts {
+  readonly clock: ShellClock
+  readonly abandonAfterMs?: number | undefined
+  failed(id: string, error: unknown): void
+}
+
+/** Tells the entities of a shard to stop, and bounds the wait for those that do not. */
+class ShardStop {
+  #control = sharedController()
+  /** When the signal aborted for the handlers that still run. */
+  #sinceMs: number | undefined
+  /** An entity that is not busy has had a message refused, because this shard is stopping. */
+  #blocksOthers = false
+  #abandonIfDue: (() => void) | undefined
+  readonly #limitMs: number
+
+  /** A resident is removed when it has stopped. */
+  constructor(
+    private readonly shard: UnitContext,
+    private readonly residents: ReadonlyMap<string, { readonly mailbox: Mailbox }>,
+    private readonly ports: StopPorts,
+  ) {
+    this.#limitMs = ports.abandonAfterMs ?? UNIT_LIMITS.turnMs
+    const follow = () => this.#control.abort(shard.signal.reason)
+    if (shard.signal.aborted) follow()
+    else whenAborted(shard.signal, follow)
+  }
+
+  /** The signal of the instances that start now. It aborts with the shard's, or earlier by `interrupt`. */
+  get signal(): AbortSignal {
+    return this.#control.signal
+  }
+
+  /** Aborts the signal of the present instances, although the shard still accepts messages. */
+  interrupt(): Interrupted | undefined {
+    const busy = [...this.residents.values()].filter(({ mailbox }) => !mailbox.isIdle)
+    if (busy.length === 0) return undefined
+    const finished = Promise.all(busy.map(({ mailbox }) => mailbox.turn(() => {}, true))).then(() => {
+      if (!this.shard.signal.aborted) this.#sinceMs = undefined
+    })
+    const control = this.#control
+    this.#control = sharedController()
+    this.#sinceMs = this.ports.clock.nowMs()
+    control.abort(new SkeinError('ERR_SKEIN_ABORTED', `${this.shard.name} must stop on this node: it moves`))
+    return { finished, openMs: Math.floor(this.#limitMs / 2), limitMs: Math.floor(0.9 * this.#limitMs) }
+  }
+
+  /** How long the stopping shard may still wait. A hung handler can use up the limit, so others get a tenth more. */
+  leftMs(): number {
+    const nowMs = this.ports.clock.nowMs()
+    this.#sinceMs ??= nowMs
+    return Math.max(this.#limitMs / 10, Math.round(this.#limitMs - (nowMs - this.#sinceMs)))
+  }
+
+  /** The stopping shard has declined a message for this entity. */
+  refused(id: string): void {
+    this.#blocksOthers ||= this.residents.get(id)?.mailbox.isIdle !== false
+    this.#abandonIfDue?.()
+  }
+
+  /** `count` residents have been told to stop. */
+  stoppedOrAbandoned(stopped: Promise<unknown>, count: number): Promise<void> {
+    const { clock, abandonAfterMs, failed } = this.ports
+    return new Promise((resolve) => {
+      const finish = () => {
+        timer.cancel()
+        this.#abandonIfDue = undefined
+        resolve()
+      }
+      const timer = clock.schedule(this.leftMs(), () => {
+        this.#abandonIfDue = () => {
+          // By default, hung entities are abandoned only if others wait for the move: one has stopped, or has
+          // had a message refused.
+          if (abandonAfterMs === undefined && !this.#blocksOthers && this.residents.size === count) return
+          for (const [id, { mailbox }] of this.residents) {
+            mailbox.refuseWaiting()
+            failed(
+              id,
+              abandoned(id, `stop within abandonAfterMs (${this.#limitMs} ms) while its shard moved`),
+            )
+          }
+          finish()
+        }
+        this.#abandonIfDue()
+      })
+      void stopped.then(finish)
+    })
+  }
 }

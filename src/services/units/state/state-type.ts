@@ -1,20 +1,26 @@
 /** One declaration of a typed state. It creates initial states, and converts stored ones to the current shape. */
-
 import { callable, flag, integer, oneOf } from '../../../base/options/checks.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import type { Reader } from '../../../base/options/reader.js'
 import type { Logger } from '../../../base/options/types.js'
 import type { EventOf } from '../../../cluster/events/events.js'
+import { isThenable } from '../../../messaging/bytes.js'
 import { textOf } from '../../../messaging/failures.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { DeclaredFields, type FieldChanges, fieldAt, lacks } from './declared-fields.js'
+import {
+  DeclaredFields,
+  type FieldChanges,
+  fieldAt,
+  lacks,
+  sourceDigestOf,
+  splitDigests,
+} from './declared-fields.js'
 import type { Path } from './differences.js'
 import { lossesBetween } from './losses.js'
 import { OmittedFields } from './omitted-fields.js'
 import type { StateOptions } from './options.js'
-import { claimInstances, freezeInitial, isForeign } from './shared-objects.js'
+import { claimInstances, freezeInitial, isForeign, lend } from './shared-objects.js'
 import { invalidState, StateFormat } from './state-format.js'
-import { checkState, StateFunction } from './state-function.js'
 import { loadRefusal, StateUpgrade, UNCHANGED } from './state-upgrade.js'
 import type { StoredRecord } from './stored-record.js'
 import { copyOf, type Fields, isObject, isPlainObject, isPlainTree, shareObjects } from './values.js'
@@ -225,4 +231,67 @@ export class StateType {
 
 function has(value: object, key: string): boolean {
   return Object.hasOwn(value, key) && (value as Fields)[key] !== undefined
+}
+
+/**
+ * Calls a `state` function. The instance gets a copy of the result, and no change flows in either direction: the
+ * result may be a constant, through which one entity's data would reach another.
+ */
+class StateFunction {
+  /** See `DeclaredFields`. They are those of the first result. */
+  objectPaths: readonly Path[] | undefined
+  readonly #source: string
+  readonly #sourceDigest: string
+  /** The digests that all results have had. They show a field that was added outside the function's own text. */
+  #common: readonly string[] | undefined
+
+  constructor(
+    private readonly compute: (id: string) => unknown,
+    private readonly logger: Logger,
+  ) {
+    this.#source = String(compute)
+    this.#sourceDigest = sourceDigestOf(this.#source)
+  }
+
+  async call(id: string): Promise<DeclaredFields> {
+    const { compute } = this
+    const returned = compute(id)
+    // Safety: a function may reuse its result, so a synchronous one is copied before any other call.
+    const result = checkState(isThenable(returned) ? await returned : returned)
+    const fields = new DeclaredFields(copyOf(result), this.#source, result !== returned)
+    lend(result)
+    this.objectPaths ??= fields.objectPaths
+    const digests = new Set(splitDigests(fields.digests))
+    this.#common = (this.#common ?? [...digests]).filter((digest) => digests.has(digest))
+    return fields
+  }
+
+  /** Calls the function for a stored state, unless the `declared` digests of its record cover every known field. */
+  async callAgain(
+    id: string,
+    owner: string,
+    declared: string | undefined,
+  ): Promise<DeclaredFields | undefined> {
+    const known = new Set(splitDigests(declared ?? ''))
+    const hasChanged = (this.#common ?? [this.#sourceDigest]).some((digest) => !known.has(digest))
+    if (declared !== undefined && hasChanged)
+      return this.call(id).catch((error) => {
+        const what = `the state function has changed, so skein calls it to find the fields that the stored state of ${owner} lacks. It has failed`
+        throw invalidState(`${what}: ${textOf(error)}. ${UNCHANGED} it returns a value for this id`, error)
+      })
+    if (declared !== undefined && this.#common !== undefined) return undefined
+    // Nothing shows that a field is missing, so the stored state must not depend on this call.
+    return this.call(id).catch((err) => {
+      this.logger.warn(
+        { unit: owner, err },
+        `the state function has failed, so ${owner} loads as it was stored`,
+      )
+      return undefined
+    })
+  }
+}
+
+function checkState(state: unknown): Fields {
+  if (isObject(state)) return state
+  throw new InvalidOptionError('state', state, 'an object that handlers modify, such as { count: 0 }')
 }

@@ -1,14 +1,12 @@
 /** An entity with a `state`: its context, its hooks and its alarm. */
-
 import { types } from 'node:util'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { noteHandler } from '../../../messaging/turns/running-turn.js'
 import type { EntityInstance, RunningEntity } from '../sharding/entity-instance.js'
 import type { Turn } from '../turns/turn.js'
-import { DeferredCalls } from './deferred-calls.js'
 import type { TurnResult } from './held-response.js'
-import { LiveState } from './live-state.js'
+import { LiveState, type SaveParticipant } from './live-state.js'
 import type { AlarmTime, ClockedEntityContext, StatefulShardedOptions } from './options.js'
 import type { StateType } from './state-type.js'
 import { type HandlerScope, typedHandler } from './typed-handler.js'
@@ -188,4 +186,65 @@ function timeOf(when: AlarmTime, nowMs: number): number {
       : Number.NaN
   if (atMs <= DATE_MAX_MS) return Math.max(0, Math.ceil(atMs))
   throw new InvalidOptionError('setAlarm', when, 'a valid Date, { afterMs } with a finite number, or null')
+}
+
+type Metadata = Pick<LiveState, 'alarmAtMs' | 'isDeleted'>
+
+/**
+ * The calls of `setAlarm()` and `delete()` that a hook makes while an alarm is due. They wait for the hook to
+ * succeed, so that the alarm is retried after a throw or a crash. Within `alarm`, a successful `save()` applies
+ * them too, because the saved alarm must belong to the saved state.
+ */
+class DeferredCalls implements SaveParticipant {
+  isDeleted = false
+  #alarmAtMs: number | undefined
+  #hasSetAlarm = false
+  /** What the last save has put into the state. */
+  #staged: Metadata | undefined
+  /** What the last successful save has stored. It resolves when no save is pending. */
+  #saved: Metadata | Promise<Metadata>
+
+  /** `alarmAtMs` is the next alarm, unless the hook sets another. */
+  constructor(
+    private readonly state: LiveState,
+    alarmAtMs: number | undefined,
+  ) {
+    this.#alarmAtMs = alarmAtMs
+    this.#saved = { alarmAtMs: state.alarmAtMs, isDeleted: false }
+  }
+
+  get alarmAtMs(): number | undefined {
+    return this.#alarmAtMs
+  }
+
+  set alarmAtMs(atMs: number | undefined) {
+    this.#alarmAtMs = atMs
+    this.#hasSetAlarm = true
+  }
+
+  joinSave<T>(save: () => Promise<T>): Promise<T> {
+    if (!this.#hasSetAlarm && !this.isDeleted) return save()
+    const { alarmAtMs } = this.#hasSetAlarm ? this : this.state
+    const [staged, earlier] = [{ alarmAtMs, isDeleted: this.isDeleted }, this.#saved]
+    this.#staged = staged
+    Object.assign(this.state, staged)
+    const saving = save()
+    this.#saved = saving.then(
+      () => staged,
+      () => earlier,
+    )
+    return saving
+  }
+
+  /** Takes back the calls that only a failed save has applied. Call it after the hook has thrown. */
+  discardUnsaved(): NowOrLater<void> {
+    const { state } = this
+    const [staged, saved] = [this.#staged, this.#saved]
+    if (staged === undefined) return undefined
+    return andThen(saved, ({ alarmAtMs, isDeleted }) => {
+      // Background work may have set another alarm meanwhile.
+      if (state.alarmAtMs === staged.alarmAtMs) state.alarmAtMs = alarmAtMs
+      if (staged.isDeleted && !isDeleted) state.undelete()
+    })
+  }
 }

@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
-import { falsePositivesOf } from '../../../../src/lab/accuracy/live/false-positives.js'
 import type { DetectorEvent, DetectorEventKind } from '../../../../src/lab/accuracy/live/host-protocol.js'
+import { falsePositivesOf } from '../../../../src/lab/accuracy/live/no-crash.js'
 
 function seen(atMs: number, kind: DetectorEventKind, observer: string, subject: string): DetectorEvent {
   return { atMs, kind, observer, subject }

@@ -1,7 +1,7 @@
 import { describe, expect, test } from 'vitest'
 import { PROTOCOLS } from '../../../../src/lab/accuracy/protocols/protocols.js'
 import { Configuration, OBSERVERS } from '../../../../src/lab/accuracy/protocols/rapid/configuration.js'
-import { CutDetector } from '../../../../src/lab/accuracy/protocols/rapid/cut-detector.js'
+import { CutDetector } from '../../../../src/lab/accuracy/protocols/rapid/rapid-node.js'
 import type { Testbed } from '../../../../src/lab/accuracy/protocols/testbed.js'
 
 const allNodes = (size: number): number[] => Array.from({ length: size }, (_, node) => node)

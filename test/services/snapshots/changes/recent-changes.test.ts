@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { RecentChanges } from '../../../../src/services/snapshots/changes/recent-changes.js'
+import { RecentChanges } from '../../../../src/services/snapshots/changes/change-log.js'
 import { SNAPSHOT_LIMITS } from '../../../../src/services/snapshots/limits.js'
 import { lower } from '../../units/scripted-node.js'
 

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { SnapshotPosition } from '../../../../src/services/snapshots/model/backend.js'
-import { UnusedObjects } from '../../../../src/services/snapshots/object/unused-objects.js'
+import { UnusedObjects } from '../../../../src/services/snapshots/object/object-backend.js'
 
 const at = (version: number) => ({ version }) as SnapshotPosition
 

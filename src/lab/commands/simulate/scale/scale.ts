@@ -1,7 +1,8 @@
 /** `skein simulate --scenario scale`: runs one very large cluster in a worker with a heap sized for it. */
 
+import { freemem } from 'node:os'
 import { Worker } from 'node:worker_threads'
-import { isSkeinError } from '../../../../base/errors.js'
+import { isSkeinError, SkeinError } from '../../../../base/errors.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../../cli/exit.js'
 import { printCodedFailure, printFailure } from '../../../../cli/failure.js'
 import { linePrinter } from '../../../../cli/line-printer.js'
@@ -9,7 +10,6 @@ import { type Paint, painter, wantsColours } from '../../../../cli/style.js'
 import { durationText } from '../../../../cluster/text/duration.js'
 import { StatusLine } from '../../status-line.js'
 import { workLines } from '../../work-lines.js'
-import { checkMemory, memoryMiBFor } from './memory.js'
 import type { ScaleMessage, ScalePlan, ScaleProgress, ScaleResult } from './worker.js'
 
 /** Resolves with the exit code. A signal stops the run. */
@@ -78,4 +78,28 @@ function resultLines(result: ScaleResult, paint: Paint): string[] {
     ...workLines(result.perNode, '  '),
     `  simulator: ${cpuSeconds} s CPU, ${rssMiB} MiB`,
   ]
+}
+
+// Estimates the memory of a large simulated cluster. It is quadratic, because every node lists every other.
+
+const MIB = 2 ** 20
+
+/** Peak use, measured with 1,000 to 10,000 nodes while crashes are being gossiped. */
+const NEEDS = { processMiB: 120, nodeKiB: 80, pairBytes: 150 } as const
+
+/** The estimate for the whole process. */
+export function memoryMiBFor(nodes: number): number {
+  return Math.ceil(NEEDS.processMiB + (nodes * NEEDS.nodeKiB) / 1024 + (nodes ** 2 * NEEDS.pairBytes) / MIB)
+}
+
+/** Throws `ERR_SKEIN_CAPACITY` if too little memory is free. */
+export function checkMemory(nodes: number, freeMiB = Math.floor(freemem() / MIB)): void {
+  const neededMiB = memoryMiBFor(nodes)
+  if (neededMiB <= freeMiB) return
+  let fitting = nodes
+  while (fitting > 0 && memoryMiBFor(fitting) > freeMiB) fitting = Math.floor(fitting * 0.99)
+  throw new SkeinError(
+    'ERR_SKEIN_CAPACITY',
+    `${nodes} simulated nodes need about ${neededMiB} MiB, and there are ${freeMiB} MiB of free memory. Nothing was started; there is room for ${fitting}`,
+  )
 }

@@ -1,5 +1,4 @@
 /** The Members and Links tabs. */
-
 import { formatAddress } from '../../../../base/address.js'
 import { durationText } from '../../../../cluster/text/duration.js'
 import type { Member } from '../../../../membership/model/model.js'
@@ -9,7 +8,6 @@ import { digits, MISSING } from '../../../page/format.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { ranksOf } from '../view/notes.js'
 import type { PageState, Show } from './panel.js'
-import { VirtualTable } from './virtual-table.js'
 
 export interface Shown {
   readonly element: HTMLElement
@@ -111,4 +109,127 @@ export function linksTable({ view, focus }: Pick<PageState, 'view' | 'focus'>): 
     element: element('div', { class: 'links' }, note, table.element),
     show: ({ peers, heardAtMs }) => table.show(peers, `${heardAtMs} ${focus.selected}`),
   }
+}
+
+interface TableColumn<T> {
+  readonly heading: string
+  readonly isNumber?: boolean
+  cell(row: T): Node | string
+  /** The sort key. */
+  key(row: T): number | string
+}
+
+interface TableRows<T> {
+  /** A unique key. */
+  id(row: T): string
+  isSelected(row: T): boolean
+  select(row: T): void
+}
+
+/** Must match dashboard.css. */
+const ROW_HEIGHT = 26
+const OVERSCAN_ROWS = 8
+
+/** A sortable table that renders only its visible rows. */
+class VirtualTable<T> {
+  readonly element: HTMLElement
+  readonly #columns: readonly TableColumn<T>[]
+  readonly #rows: TableRows<T>
+  readonly #table = element('table')
+  readonly #body = element('tbody')
+  readonly #headings: readonly HTMLElement[]
+  /** Spacers that stand in for the rows that are not rendered. */
+  readonly #above = element('tr', { 'aria-hidden': 'true' })
+  readonly #below = element('tr', { 'aria-hidden': 'true' })
+  #ordered: T[] = []
+  #sorted: { readonly column: TableColumn<T>; readonly sign: 1 | -1 } | undefined
+  #version = ''
+  #revealed: string | undefined
+
+  constructor(caption: string, columns: readonly TableColumn<T>[], rows: TableRows<T>) {
+    this.#columns = columns
+    this.#rows = rows
+    this.#headings = columns.map((column) => {
+      const button = element('button', { type: 'button' }, column.heading)
+      button.addEventListener('click', () => this.#sortBy(column))
+      return element('th', { scope: 'col', class: kindOf(column) }, button)
+    })
+    const head = element('thead', {}, element('tr', {}, ...this.#headings))
+    this.#table.append(element('caption', {}, caption), head, this.#body)
+    const attributes = { class: 'scroll', tabindex: '0', role: 'region', 'aria-label': caption }
+    this.element = element('div', attributes, this.#table)
+    this.element.addEventListener('scroll', () => this.#draw(), { passive: true })
+    new ResizeObserver(() => this.#draw()).observe(this.element)
+  }
+
+  /** Does nothing while `version` stays the same. */
+  show(rows: readonly T[], version: string): void {
+    if (version === this.#version) return
+    this.#version = version
+    this.#ordered = [...rows]
+    this.#sort()
+    this.#reveal()
+    this.#draw()
+  }
+
+  /** Scrolls a newly selected row into view. */
+  #reveal(): void {
+    const at = this.#ordered.findIndex((row) => this.#rows.isSelected(row))
+    const id = at === -1 ? undefined : this.#rows.id(this.#ordered[at]!)
+    if (id === this.#revealed) return
+    this.#revealed = id
+    const { scrollTop, clientHeight } = this.element
+    const top = at * ROW_HEIGHT
+    if (at !== -1 && (top < scrollTop || top > scrollTop + clientHeight - 3 * ROW_HEIGHT))
+      this.element.scrollTop = top - clientHeight / 2
+  }
+
+  #sortBy(column: TableColumn<T>): void {
+    this.#sorted = { column, sign: this.#sorted?.column === column && this.#sorted.sign === 1 ? -1 : 1 }
+    for (const heading of this.#headings) heading.removeAttribute('aria-sort')
+    const direction = this.#sorted.sign === 1 ? 'ascending' : 'descending'
+    this.#headings[this.#columns.indexOf(column)]!.setAttribute('aria-sort', direction)
+    this.#sort()
+    this.#draw()
+  }
+
+  #sort(): void {
+    if (this.#sorted === undefined) return
+    const { column, sign } = this.#sorted
+    this.#ordered.sort((a, b) => sign * compare(column.key(a), column.key(b)))
+  }
+
+  #draw(): void {
+    const { scrollTop, clientHeight } = this.element
+    const count = this.#ordered.length
+    const first = Math.max(0, Math.min(count, Math.floor(scrollTop / ROW_HEIGHT)) - OVERSCAN_ROWS)
+    const last = Math.min(count, first + Math.ceil(clientHeight / ROW_HEIGHT) + 2 * OVERSCAN_ROWS)
+    this.#above.style.height = `${first * ROW_HEIGHT}px`
+    this.#below.style.height = `${(count - last) * ROW_HEIGHT}px`
+    this.#table.setAttribute('aria-rowcount', String(count + 1))
+    const lines = this.#ordered.slice(first, last).map((row, i) => this.#line(row, first + i + 2))
+    const focused = document.activeElement?.closest('tr')?.dataset['id']
+    this.#body.replaceChildren(this.#above, ...lines, this.#below)
+    if (focused === undefined) return
+    const again = lines.find((line) => line.dataset['id'] === focused)
+    again?.querySelector('button')?.focus({ preventScroll: true })
+  }
+
+  #line(row: T, ariaRowIndex: number): HTMLElement {
+    const cells = this.#columns.map((column) => element('td', { class: kindOf(column) }, column.cell(row)))
+    const kind = this.#rows.isSelected(row) ? 'selected' : undefined
+    const line = element('tr', { 'aria-rowindex': String(ariaRowIndex), class: kind }, ...cells)
+    line.dataset['id'] = this.#rows.id(row)
+    line.addEventListener('click', () => this.#rows.select(row))
+    return line
+  }
+}
+
+function kindOf<T>({ isNumber }: TableColumn<T>): string | undefined {
+  return isNumber === true ? 'number' : undefined
+}
+
+function compare(a: number | string, b: number | string): number {
+  if (typeof a === 'number' && typeof b === 'number') return a - b
+  return String(a).localeCompare(String(b), 'en', { numeric: true })
 }
