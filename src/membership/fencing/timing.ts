@@ -8,6 +8,15 @@
  */
 export const ISOLATED_LEAVER_GRACE_MS = 2000
 
+/**
+ * How long a fenced sole member searches for a cluster that others formed during its pause. It dials as soon
+ * as it resumes.
+ */
+export const CLUSTER_SEARCH_MS = 2000
+
+/** The longest time between two steps of an idle member of a large cluster. */
+export const IDLE_STEP_MS_MAX = 5000
+
 // minority-timer.ts
 
 /**
@@ -15,8 +24,6 @@ export const ISOLATED_LEAVER_GRACE_MS = 2000
  * its event loop runs.
  */
 export const ACCUMULATED_LAG_MS_MAX = 15_000
-
-// minority-timer.ts
 
 /**
  * Minimum time between `stableAfterMs` and self-fencing, so that a punctual downing decision comes first even
@@ -26,14 +33,3 @@ export const MINORITY_MARGIN_MS_MIN = 3000
 
 /** The fraction of the removal margin by which a large cluster defers counting its quorum. */
 export const QUORUM_COUNT_DELAY_SHARE = 0.25
-
-// self-fence.ts
-
-/**
- * How long a fenced sole member searches for a cluster that others formed during its pause. It dials as soon
- * as it resumes.
- */
-export const CLUSTER_SEARCH_MS = 2000
-
-/** The longest time between two steps of an idle member of a large cluster. */
-export const IDLE_STEP_MS_MAX = 5000

@@ -8,7 +8,7 @@ import { unsupportedPeerText } from '../../wire/previous-release.js'
 import type { MessagingEvent } from '../endpoint.js'
 import { stallText } from '../peers/stalled-lanes.js'
 import type { DeadLetter } from '../types.js'
-import { signatureOf } from './series.js'
+import { signatureOf } from './error-signature.js'
 
 export interface EventText {
   readonly level: keyof Logger
