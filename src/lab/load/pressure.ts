@@ -1,5 +1,5 @@
 /** Load scenarios that starve the nodes of CPU. No member should become unreachable. */
-import { CpuHogs } from '../live/cpu-hogs.js'
+import { withCpuHogs } from '../live/cpu-hogs.js'
 import { CpuQuota } from '../live/cpu-quota.js'
 import { allUp, type LoadTest } from './load-test.js'
 import type { ViewResult } from './result.js'
@@ -15,12 +15,7 @@ export function hogs(test: LoadTest, { count, forMs }: Of<'hogs'>): Promise<View
   const { cluster } = test
   return test.measure(async () => {
     await cluster.expect(() => allUp(cluster.uids))
-    const busy = new CpuHogs(count, forMs)
-    try {
-      await test.endure('starved', [], forMs)
-    } finally {
-      busy.close()
-    }
+    await withCpuHogs(count, forMs, () => test.endure('starved', [], forMs))
     return { atMs: cluster.time.nowMs() }
   })
 }

@@ -3,8 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { freePorts } from '../../live/free-ports.js'
 import type { HostNetwork } from '../../live/host-network.js'
-import { HostProcess } from '../../live/host-process.js'
-import { ResumeWatchdog } from '../../live/resume-watchdog.js'
+import { type HostProcess, HostProcesses } from '../../live/host-process.js'
 import type { DetectorEvent, HostAnswer, HostCommand, LiveSettings } from './host-protocol.js'
 
 const PROGRAM = new URL('./host.js', import.meta.url)
@@ -32,28 +31,18 @@ export interface Observed {
 
 export class LiveCluster {
   readonly #name = `live-${randomBytes(3).toString('hex')}`
-  readonly #settings: LiveSettings
-  readonly #network: HostNetwork | undefined
+  readonly #processes = new HostProcesses<HostCommand, HostAnswer>(PROGRAM)
   /** Processes that still answer commands. */
   readonly #hosts = new Set<LiveHost>()
-  /** Stopped or blocked processes. They get no more commands, but must still be killed at the end. */
-  readonly #unresponsiveHosts = new Set<LiveHost>()
-  readonly #watchdog = new ResumeWatchdog()
   #seeds: readonly string[] = []
-  /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
-  readonly #onExit = () => {
-    for (const host of [...this.#hosts, ...this.#unresponsiveHosts]) this.kill(host)
-    this.#watchdog.dismiss()
-  }
 
   /**
    * With `network`, call `start` only once, with one process per host. Without it, all nodes use loopback.
    */
-  constructor(settings: LiveSettings, network?: HostNetwork) {
-    this.#settings = settings
-    this.#network = network
-    process.on('exit', this.#onExit)
-  }
+  constructor(
+    private readonly settings: LiveSettings,
+    private readonly network?: HostNetwork,
+  ) {}
 
   /** The number of nodes in running processes. */
   get size(): number {
@@ -68,12 +57,11 @@ export class LiveCluster {
       const name = `${prefix}${i}`
       const nodes = addresses.map((listen, k) => ({ nodeId: `${name}.${k}`, listen }))
       const started = {
-        process: new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, this.#commandWrapperOf(i)),
+        process: this.#processes.start(name, (argv) => this.network?.command(i, argv) ?? argv),
         nodeIds: nodes.map(({ nodeId }) => nodeId),
       }
       this.#hosts.add(started)
-      this.#watchdog.guard(started.process.pid)
-      const join = { cmd: 'join', cluster: this.#name, seeds: this.#seeds, settings: this.#settings } as const
+      const join = { cmd: 'join', cluster: this.#name, seeds: this.#seeds, settings: this.settings } as const
       await started.process.ask({ ...join, nodes }, JOIN_TIMEOUT_MS)
       return started
     })
@@ -96,9 +84,9 @@ export class LiveCluster {
 
   /** Drops this share of all packets between processes for `ms`. */
   async lose(share: number, ms: number): Promise<void> {
-    this.#network?.lose(share)
+    this.network?.lose(share)
     await sleep(ms)
-    this.#network?.heal()
+    this.network?.heal()
   }
 
   /** Downs a member, as an operator would after a crash. */
@@ -111,14 +99,12 @@ export class LiveCluster {
   kill(host: LiveHost): void {
     host.process.signal('SIGKILL')
     this.#hosts.delete(host)
-    this.#unresponsiveHosts.delete(host)
   }
 
   /** Stops a process permanently. Its sockets stay open and its nodes remain members. */
   stop(host: LiveHost): void {
     host.process.signal('SIGSTOP')
     this.#hosts.delete(host)
-    this.#unresponsiveHosts.add(host)
   }
 
   /** Pauses a process, including its native threads, for `ms`. */
@@ -138,31 +124,22 @@ export class LiveCluster {
   async blockForEver(host: LiveHost): Promise<void> {
     await host.process.ask({ cmd: 'block', ms: BLOCK_MS_MAX }, ANSWER_TIMEOUT_MS)
     this.#hosts.delete(host)
-    this.#unresponsiveHosts.add(host)
   }
 
   /** Ends all processes. */
-  async close(): Promise<void> {
-    const hosts = [...this.#hosts, ...this.#unresponsiveHosts]
-    for (const host of hosts) this.kill(host)
-    await Promise.all(hosts.map((host) => host.process.ended))
-    this.#watchdog.dismiss()
-    process.off('exit', this.#onExit)
+  close(): Promise<void> {
+    return this.#processes.close()
   }
 
   /** Addresses for the nodes of each process. */
   async #allocateAddresses(counts: readonly number[]): Promise<readonly (readonly string[])[]> {
-    const network = this.#network
+    const { network } = this
     if (network !== undefined)
       return counts.map((count, host) =>
         Array.from({ length: count }, (_, k) => `${network.address(host, k)}:${HOST_PORT}`),
       )
     const ports = await freePorts(counts.reduce((sum, count) => sum + count, 0))
     return counts.map((count) => ports.splice(0, count).map((port) => `127.0.0.1:${port}`))
-  }
-
-  #commandWrapperOf(host: number): (command: readonly string[]) => readonly string[] {
-    return (command) => this.#network?.command(host, command) ?? command
   }
 
   #askAll(command: HostCommand, timeoutMs: number) {

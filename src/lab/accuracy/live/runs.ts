@@ -3,12 +3,12 @@
  * `../scenarios.ts` describes the scenario ids, such as S0.
  */
 
-import { type ChildProcess, spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { forkRandom, type Random } from '../../../base/time/random.js'
 import { describeOptions } from '../../../cluster/options/describe.js'
 import type { DetectionPart } from '../../../transport/transport.js'
+import { withCpuHogs } from '../../live/cpu-hogs.js'
 import { noHostNetwork } from '../../live/host-network.js'
 import { sharedClockMs } from '../../live/shared-clock.js'
 import { shares } from '../../live/shares.js'
@@ -119,27 +119,7 @@ const freezeObserver: Fault = async (cluster, [first], forMs, random) => {
   }
 }
 
-/** A busy loop that ends after its time or when its parent exits. */
-const HOG =
-  'const parent = process.ppid; while (process.ppid === parent && performance.now() < +process.argv[1]);'
 const HOGS_PER_CORE = 4
-
-/** Runs busy processes that compete with the cluster for every core. */
-async function hogProcessors(forMs: number): Promise<void> {
-  const hogs: ChildProcess[] = []
-  const onExit = (): void => {
-    for (const hog of hogs) hog.kill('SIGKILL')
-  }
-  process.on('exit', onExit)
-  try {
-    for (let i = 0; i < HOGS_PER_CORE * availableParallelism(); i++)
-      hogs.push(spawn(process.execPath, ['-e', HOG, String(forMs)], { stdio: 'ignore' }))
-    await sleep(forMs)
-  } finally {
-    onExit()
-    process.off('exit', onExit)
-  }
-}
 
 interface DeadLoopPlan {
   readonly nodes: number
@@ -287,7 +267,8 @@ const FAST: LiveSettings = { heartbeat: { intervalMs: 200 } }
 const STALLS = { forMs: 30_000, everyMs: 4000 }
 
 const noFault: Fault = (_, __, forMs) => sleep(forMs)
-const hogs: Fault = (_, __, forMs) => hogProcessors(forMs)
+const hogs: Fault = (_, __, forMs) =>
+  withCpuHogs(HOGS_PER_CORE * availableParallelism(), forMs, () => sleep(forMs))
 const blockedLoops: Fault = (cluster, hosts, forMs, random) =>
   stallAtRandom(hosts, { ...STALLS, forMs }, random, (host, ms) => cluster.block(host, ms))
 const frozenProcesses: Fault = (cluster, hosts, forMs, random) =>

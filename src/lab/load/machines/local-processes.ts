@@ -1,8 +1,7 @@
-/** Owns the node processes on this machine. If this process dies, they exit when they notice it. */
+/** Runs the node processes of a load test on this machine, with their clock, warnings and data directories. */
 import { rmSync } from 'node:fs'
-import { HostProcess } from '../../live/host-process.js'
+import { type CommandWrapper, HostProcesses } from '../../live/host-process.js'
 import { RepeatedWarnings } from '../../live/repeated-warnings.js'
-import { ResumeWatchdog } from '../../live/resume-watchdog.js'
 import type { ClockRate } from '../dilation/cluster-time.js'
 import { ClockFile } from '../dilation/preload.js'
 import type { HostAnswer, HostCommand } from '../host-protocol.js'
@@ -16,35 +15,26 @@ const PROGRAM = new URL('../host.js', import.meta.url)
 const HEAP_FLAG = '--max-semi-space-size=64'
 
 export class LocalProcesses {
-  readonly #running = new Set<NodeProcess>()
   readonly #folders = new Set<string>()
-  readonly #watchdog = new ResumeWatchdog()
   readonly #warnings = new RepeatedWarnings(console.error)
   #clock: ClockFile | undefined
-  /** Cleans up if the process exits without `close`. Exit handlers must be synchronous. */
-  readonly #onExit = () => {
-    for (const process of this.#running) process.signal('SIGKILL')
-    this.#watchdog.dismiss()
-    this.#clock?.close()
-  }
-
-  constructor() {
-    process.on('exit', this.#onExit)
-  }
+  readonly #processes = new HostProcesses<HostCommand, HostAnswer>(PROGRAM, {
+    onWarning: (warning) => this.#warnings.add(warning),
+    onEnd: () => {
+      this.#clock?.close()
+      this.#clock = undefined
+    },
+  })
 
   setClock(rate: ClockRate, factorMax: number): void {
     this.#clock ??= new ClockFile(factorMax)
     this.#clock.set(rate)
   }
 
-  /** `wrap` can prefix the command, for example to enter a network namespace. */
-  start(name: string, wrap = (argv: readonly string[]) => argv): NodeProcess {
-    const dilated = (argv: readonly string[]) => this.#clock?.command(argv) ?? argv
-    const command = (argv: readonly string[]) => wrap(dilated(argv.toSpliced(1, 0, HEAP_FLAG)))
-    const child = new HostProcess<HostCommand, HostAnswer>(name, PROGRAM, command, (warning) =>
-      this.#warnings.add(warning),
-    )
-    const started: NodeProcess = {
+  start(name: string, wrap: CommandWrapper = (argv) => argv): NodeProcess {
+    const dilated: CommandWrapper = (argv) => this.#clock?.command(argv) ?? argv
+    const child = this.#processes.start(name, (argv) => wrap(dilated(argv.toSpliced(1, 0, HEAP_FLAG))))
+    return {
       name,
       pid: child.pid,
       ended: child.ended,
@@ -55,21 +45,11 @@ export class LocalProcesses {
         return answer
       },
     }
-    this.#running.add(started)
-    this.#watchdog.guard(child.pid)
-    void child.ended.then(() => this.#running.delete(started))
-    return started
   }
 
   async close(): Promise<void> {
-    const running = [...this.#running]
-    for (const process of running) process.signal('SIGKILL')
-    await Promise.all(running.map(({ ended }) => ended))
-    this.#watchdog.dismiss()
-    this.#clock?.close()
-    this.#clock = undefined
+    await this.#processes.close()
     this.#warnings.summarise()
-    process.off('exit', this.#onExit)
     for (const folder of this.#folders) rmSync(folder, { recursive: true, force: true })
   }
 }
