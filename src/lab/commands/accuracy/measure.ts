@@ -1,13 +1,22 @@
 /** Runs benchmark jobs until they finish or a signal arrives, and collects their results. */
 import { availableParallelism } from 'node:os'
 import type { SkeinError } from '../../../base/errors.js'
-import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
+import { EXIT } from '../../../cli/exit.js'
 import { type Failure, printFailure } from '../../../cli/failure.js'
 import { durationText } from '../../../cluster/text/duration.js'
 import type { AccuracyResult, Recommendation } from '../../accuracy/result.js'
 import { StatusLine } from '../status-line.js'
-import type { Job } from './jobs.js'
-import { WorkerPool } from './worker-pool.js'
+import { type PoolOptions, WorkerPool } from '../worker-pool.js'
+import { isPart, type Job, needsIdleMachine } from './jobs.js'
+import type { WorkerMessage } from './worker.js'
+
+const WORKERS: PoolOptions<Job> = {
+  program: new URL('./worker.js', import.meta.url),
+  // A worker takes further parts of its scenario, because it has already optimised their code.
+  sharesWorker: (job, next) => isPart(job) && isPart(next),
+  // Time for a worker to end its live processes.
+  stopGraceMs: 1000,
+}
 
 export interface Measured {
   readonly results: readonly AccuracyResult[]
@@ -18,7 +27,8 @@ export interface Measured {
 }
 
 /**
- * Calls `onResult` in job order. SIGINT or SIGTERM stops the jobs; a second signal ends the process.
+ * Runs the jobs in parallel, and then those that need an idle machine one at a time. Calls `onResult` in job
+ * order. SIGINT or SIGTERM stops the jobs; a second signal ends the process.
  */
 export async function measure(
   jobs: readonly Job[],
@@ -41,10 +51,13 @@ export async function measure(
     progress.clear()
     onResult(result)
   })
-  const pool = new WorkerPool({
-    result: (job, result) => inOrder.add(job, result),
-    recommendation: (recommendation) => recommendations.push(recommendation),
-    progress: (job, share, doing) => progress.at(job, share, doing),
+  const left = new Set(jobs)
+  const pool = new WorkerPool<Job, WorkerMessage>(WORKERS, {
+    message: (job, message) => {
+      if (message.type === 'result') inOrder.add(job, message.result)
+      else if (message.type === 'recommendation') recommendations.push(message.recommendation)
+      else progress.at(job, message.share, message.doing)
+    },
     failed: (job, error) => {
       // An error from a worker thread keeps its code but loses its class.
       const { code = 'ERR_UNKNOWN' } = error as Partial<SkeinError>
@@ -54,27 +67,22 @@ export async function measure(
       if (isCoded) reportFailure({ code, message }, `${code}: ${message}`)
       else reportFailure({ code, message: `${nameOf(job)} failed: ${message}` })
     },
-    ended: (job) => {
+    ended: (job, isInterrupted) => {
+      if (!isInterrupted) left.delete(job)
       progress.ended(job)
       inOrder.end(job)
     },
   })
-  const unhook = (): void => {
-    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
-  }
-  const onSignal = (signal: NodeJS.Signals): void => {
-    exit = EXIT[signal as EndingSignal]
-    unhook()
-    pool.stop()
-  }
-  for (const signal of ENDING_SIGNALS) process.once(signal, onSignal)
-  const left = await pool.run(jobs, availableParallelism())
-  unhook()
+  const signal = await pool.run(
+    { jobs: jobs.filter((job) => !needsIdleMachine(job)).values(), workers: availableParallelism() },
+    { jobs: jobs.filter(needsIdleMachine).values(), workers: 1 },
+  )
+  if (signal !== undefined) exit = EXIT[signal]
   for (const job of left) inOrder.end(job)
   progress.close()
-  if (left.length > 0) {
+  if (left.size > 0) {
     // An interruption is deliberate, so it has no error code.
-    const remark = `Interrupted: ${left.length} of ${jobs.length} jobs did not finish.`
+    const remark = `Interrupted: ${left.size} of ${jobs.length} jobs did not finish.`
     errors.push(remark)
     console.error(remark)
   }

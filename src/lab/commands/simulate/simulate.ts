@@ -4,7 +4,7 @@
  * the same rule.
  */
 import { writeFileSync } from 'node:fs'
-import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
+import { type EndingSignal, EXIT } from '../../../cli/exit.js'
 import { linePrinter } from '../../../cli/line-printer.js'
 import { type Paint, painter, wantsColours } from '../../../cli/style.js'
 import { durationText } from '../../../cluster/text/duration.js'
@@ -12,9 +12,10 @@ import type { Plan } from '../../sim/plan/plan.js'
 import type { OwnerExemption } from '../../sim/rules/owner-exemptions.js'
 import { StatusLine } from '../status-line.js'
 import { workLines } from '../work-lines.js'
+import { WorkerPool } from '../worker-pool.js'
 import { counted, type SeedReport, seedJson, seedLines, summaryLine } from './report.js'
 import { Totals, type TwoOwnersTotal } from './totals.js'
-import { PlanWorkerPool } from './worker-pool.js'
+import type { Answer, Job, Smaller, WorkerMessage } from './worker.js'
 
 export interface Plans {
   readonly count: number
@@ -37,7 +38,7 @@ export interface SimulateOptions {
 
 /** Resolves with the exit code. A signal stops the search and prints partial results. */
 export async function simulate(plans: Plans, options: SimulateOptions): Promise<number> {
-  const { json, verbose, workers, diagram } = options
+  const { json, verbose, diagram } = options
   const startedMs = performance.now()
   const totals = new Totals((plan) => plans.replay(plan))
   const progress = new SimulationProgress(totals, plans.count)
@@ -50,35 +51,24 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   const report = (seed: SeedReport): void => print(json ? [seedJson(seed)] : seedLines(seed, paint))
   // The first plan whose violation is reported, shrunk if possible. A single run is drawn even if it passes.
   let diagramPlan: Plan | undefined
-  const pool = new PlanWorkerPool(
-    {
-      answered: (plan, answer, isShrinking) => {
-        totals.add(plan, answer)
-        for (const skipped of plans.isGiven === true ? answer.skippedFaults : []) {
-          progress.clear()
-          console.error(`warning: ${skipped}`)
-        }
-        if (plans.count === 1 && answer.finding === undefined) diagramPlan = plan
-        if (isShrinking) progress.shrinking.add(plan)
-        if (verbose && answer.finding === undefined)
-          report({ plan, answer, smaller: undefined, replay: plans.replay(plan) })
-      },
-      found: (plan, answer, smaller) => {
-        progress.shrinking.delete(plan)
-        diagramPlan ??= smaller?.plan ?? plan
-        report({ plan, answer, smaller, replay: plans.replay(plan) })
-      },
+  const interrupted = await runPlans(plans.all(), options, {
+    answered: (plan, answer, isShrinking) => {
+      totals.add(plan, answer)
+      for (const skipped of plans.isGiven === true ? answer.skippedFaults : []) {
+        progress.clear()
+        console.error(`warning: ${skipped}`)
+      }
+      if (plans.count === 1 && answer.finding === undefined) diagramPlan = plan
+      if (isShrinking) progress.shrinking.add(plan)
+      if (verbose && answer.finding === undefined)
+        report({ plan, answer, smaller: undefined, replay: plans.replay(plan) })
     },
-    options.shrink,
-  )
-  let interrupted: EndingSignal | undefined
-  const onSignal = (signal: NodeJS.Signals): void => {
-    interrupted = signal as EndingSignal
-    pool.stop()
-  }
-  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
-  await pool.run(plans.all(), workers)
-  for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+    found: (plan, answer, smaller) => {
+      progress.shrinking.delete(plan)
+      diagramPlan ??= smaller?.plan ?? plan
+      report({ plan, answer, smaller, replay: plans.replay(plan) })
+    },
+  })
   progress.close()
   if (interrupted !== undefined)
     console.error(`interrupted: ${totals.seeds} of ${counted(plans.count)} completed`)
@@ -95,6 +85,72 @@ export async function simulate(plans: Plans, options: SimulateOptions): Promise<
   if (interrupted !== undefined) return EXIT[interrupted]
   if (diagram !== undefined) await writeDiagram(diagram, diagramPlan)
   return totals.violated > 0 ? EXIT.failed : EXIT.done
+}
+
+interface RunListener {
+  /** Called when a run ends. If `isShrinking`, `found` follows once the plan is minimised. */
+  answered(plan: Plan, answer: Answer, isShrinking: boolean): void
+  /** Called once per violation. `smaller` is undefined if the plan was not, or could not be, shrunk. */
+  found(plan: Plan, answer: Answer, smaller: Smaller | undefined): void
+}
+
+/** Resolves with the signal that has stopped the runs, if any. Violations already found are still reported. */
+function runPlans(
+  plans: Iterator<Plan>,
+  { workers, shrink }: SimulateOptions,
+  listener: RunListener,
+): Promise<EndingSignal | undefined> {
+  // Runs that start later do not shrink a violation of these rules, because each has an example already.
+  const violatedRules = new Set<string>()
+  const outcomes = new Map<Job, { readonly answer: Answer; smaller?: Smaller | undefined }>()
+  const answered = (job: Job, answer: Answer, isShrinking: boolean): void => {
+    outcomes.set(job, { answer })
+    listener.answered(job.plan, answer, isShrinking)
+  }
+  function* jobs(): Generator<Job> {
+    for (let next = plans.next(); !next.done; next = plans.next())
+      yield { plan: next.value, known: [...violatedRules], mayShrink: shrink }
+  }
+  const program = new URL('./worker.js', import.meta.url)
+  return new WorkerPool<Job, WorkerMessage>(
+    { program },
+    {
+      message: (job, message) => {
+        if (message.type === 'smaller') outcomes.get(job)!.smaller = message.smaller
+        else {
+          if (message.answer.finding !== undefined) violatedRules.add(message.answer.finding.rule)
+          answered(job, message.answer, message.isShrinking)
+        }
+      },
+      failed: (job, error) => {
+        // If the worker crashed while shrinking, the violation that it found stays the answer.
+        if (!outcomes.has(job)) answered(job, crashAnswer(error), false)
+      },
+      ended: (job) => {
+        const { answer, smaller } = outcomes.get(job) ?? {}
+        outcomes.delete(job)
+        if (answer?.finding !== undefined) listener.found(job.plan, answer, smaller)
+      },
+    },
+  ).run({ jobs: jobs(), workers })
+}
+
+/** The usual cause is running out of memory. */
+function crashAnswer({ message }: Error): Answer {
+  const detail = `the worker thread crashed: ${message}`
+  return {
+    steps: 0,
+    virtualMs: 0,
+    survivors: 0,
+    clusters: 0,
+    twoClustersMs: 0,
+    work: {},
+    nodesStarted: 0,
+    skippedFaults: [],
+    excusedMs: 0,
+    twoOwnersMs: 0,
+    finding: { rule: 'neverThrows', kind: 'safety', atMs: 0, detail },
+  }
 }
 
 /** Reruns the plan to draw it. Reports on stderr, so that the summary stays the last line of stdout. */

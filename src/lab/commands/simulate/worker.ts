@@ -1,9 +1,9 @@
 /** A worker thread of `skein simulate`: runs a plan, posts the result, and shrinks the plan if it failed. */
-import { parentPort } from 'node:worker_threads'
 import type { WorkCounters } from '../../../membership/work-counts.js'
 import type { Plan } from '../../sim/plan/plan.js'
 import { type RunResult, runPlan } from '../../sim/run-plan.js'
 import { type RunOutcome, shrink } from '../../sim/shrink.js'
+import { serveJobs } from '../worker-pool.js'
 
 export interface Job {
   readonly plan: Plan
@@ -46,21 +46,18 @@ export interface Smaller {
 }
 
 export type WorkerMessage =
-  | { readonly type: 'answer'; readonly answer: Answer }
+  | { readonly type: 'answer'; readonly answer: Answer; readonly isShrinking: boolean }
   | { readonly type: 'smaller'; readonly smaller: Smaller | undefined }
 
 /** Details list each node's view, which grows with the square of the cluster size. */
 const DETAIL_CHARACTERS_MAX = 4000
 
-const port = parentPort
-if (port === null) throw new Error('this module runs in a worker thread of `skein simulate`')
-const post = (message: WorkerMessage): void => port.postMessage(message)
-
-port.on('message', async ({ plan, known, mayShrink }: Job) => {
+serveJobs<Job, WorkerMessage>(async ({ plan, known, mayShrink }, post) => {
   const result = await runPlan(plan)
   const finding = findingOf(result)
-  post({ type: 'answer', answer: answerOf(result, finding) })
-  if (finding === undefined || !mayShrink || known.includes(finding.rule)) return
+  const isShrinking = finding !== undefined && mayShrink && !known.includes(finding.rule)
+  post({ type: 'answer', answer: answerOf(result, finding), isShrinking })
+  if (!isShrinking) return
   const { plan: smaller, outcome, runs } = await shrink(plan, result)
   const shrunk = { plan: smaller, finding: findingOf(outcome) ?? finding, runs }
   post({ type: 'smaller', smaller: smaller === plan ? undefined : shrunk })

@@ -1,15 +1,15 @@
 /** `skein simulate --scenario scale`: runs one very large cluster in a worker with a heap sized for it. */
 
 import { freemem } from 'node:os'
-import { Worker } from 'node:worker_threads'
 import { isSkeinError, SkeinError } from '../../../../base/errors.js'
-import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../../cli/exit.js'
+import { EXIT } from '../../../../cli/exit.js'
 import { printCodedFailure, printFailure } from '../../../../cli/failure.js'
 import { linePrinter } from '../../../../cli/line-printer.js'
 import { type Paint, painter, wantsColours } from '../../../../cli/style.js'
 import { durationText } from '../../../../cluster/text/duration.js'
 import { StatusLine } from '../../status-line.js'
 import { workLines } from '../../work-lines.js'
+import { WorkerPool } from '../../worker-pool.js'
 import type { ScaleMessage, ScalePlan, ScaleProgress, ScaleResult } from './worker.js'
 
 /** Resolves with the exit code. A signal stops the run. */
@@ -29,17 +29,12 @@ export async function simulateScale(plan: ScalePlan, { json }: { readonly json: 
   let progress: ScaleProgress | undefined
   const status = new StatusLine(() => progressText(plan, progress, performance.now() - startedMs))
   let exit: number = EXIT.done
-  const worker = new Worker(new URL('./worker.js', import.meta.url), {
-    workerData: plan,
+  const options = {
+    program: new URL('./worker.js', import.meta.url),
     resourceLimits: { maxOldGenerationSizeMb: memoryMiB, maxYoungGenerationSizeMb: YOUNG_MIB },
-  })
-  const onSignal = (signal: NodeJS.Signals): void => {
-    exit = EXIT[signal as EndingSignal]
-    void worker.terminate()
   }
-  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
-  await new Promise<void>((resolve) => {
-    worker.on('message', (message: ScaleMessage) => {
+  const signal = await new WorkerPool<ScalePlan, ScaleMessage>(options, {
+    message: (_, message) => {
       if ('progress' in message) {
         progress = message.progress
         return
@@ -48,17 +43,15 @@ export async function simulateScale(plan: ScalePlan, { json }: { readonly json: 
       if (!result.ok) exit = EXIT.failed
       status.clear()
       for (const line of json ? [JSON.stringify(result)] : resultLines(result, paint)) printLine(line)
-    })
-    worker.on('error', (error) => {
+    },
+    failed: (_, error) => {
       exit = EXIT.failed
       status.clear()
       printFailure({ code: 'ERR_UNKNOWN', message: `the simulation crashed: ${error.message}` })
-    })
-    worker.on('exit', () => resolve())
-  })
-  for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+    },
+  }).run({ jobs: [plan].values(), workers: 1 })
   status.close()
-  return exit
+  return signal === undefined ? exit : EXIT[signal]
 }
 
 /** Gossip creates large, short-lived objects. A smaller young generation would promote them. */

@@ -1,7 +1,7 @@
 /** The worker thread of the scenario `scale`. It runs synchronously and posts its progress. */
-import { parentPort, workerData } from 'node:worker_threads'
 import type { WorkPerNode } from '../../../report/work-per-node.js'
 import { LargeCluster } from '../../../sim/large-cluster.js'
+import { serveJobs } from '../../worker-pool.js'
 
 export interface ScalePlan {
   readonly seed: number
@@ -41,21 +41,22 @@ const PROGRESS_MS = 1000
 /** Simulation events between two readings of the real clock. */
 const PROGRESS_EVENTS = 64
 
-const port = parentPort
-if (port === null) throw new Error('this module runs in a worker thread of `skein simulate`')
-const post = (message: ScaleMessage): void => port.postMessage(message)
-
 const rssMiB = (): number => Math.round(process.memoryUsage.rss() / 2 ** 20)
 
-const { seed, nodes, killed } = workerData as ScalePlan
-const cluster = new LargeCluster(seed)
-const hasFormed = run('form', () => cluster.start(nodes))
-if (hasFormed && killed > 0) {
+serveJobs<ScalePlan, ScaleMessage>(({ seed, nodes, killed }, post) => {
+  const cluster = new LargeCluster(seed)
+  const hasFormed = run(cluster, 'form', () => cluster.start(nodes), post)
+  if (!hasFormed || killed === 0) return
   cluster.rest(REST_MS)
-  run(`crash:${killed}`, () => cluster.kill(killed))
-}
+  run(cluster, `crash:${killed}`, () => cluster.kill(killed), post)
+})
 
-function run(scenario: string, begin: () => void): boolean {
+function run(
+  cluster: LargeCluster,
+  scenario: string,
+  begin: () => void,
+  post: (message: ScaleMessage) => void,
+): boolean {
   const cpuBefore = process.cpuUsage()
   const falseBefore = cluster.falseUnreachable
   let events = 0
