@@ -22,7 +22,7 @@ export interface Incident {
 
 type DrawIncident = (random: Random, shape: ClusterShape) => Incident
 
-function fault(
+export function fault(
   kind: FaultKind,
   atMs: number,
   forMs: number,

@@ -6,9 +6,10 @@ import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
 import { withBusyLoop } from './busy-loops.js'
 import { drawChurn } from './churn.js'
+import { fault } from './incidents.js'
 import { withLowThresholds, withoutQuorumRule } from './modes.js'
 import { drawOperations, drawWithProductDefaults } from './operations.js'
-import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
+import type { Fault, Plan, PlanSettings } from './plan.js'
 import { withAuthorityFaults } from './recovery-faults.js'
 import { drawStaggered } from './staggered.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
@@ -205,16 +206,6 @@ function scenario(description: string, drawFaults: DrawFaults): Scenario {
 function every(gapMs: number, untilMs: number, make: (atMs: number, i: number) => Fault): Fault[] {
   const count = Math.max(0, Math.ceil((untilMs - FORMED_MS) / gapMs))
   return Array.from({ length: count }, (_, i) => make(FORMED_MS + i * gapMs, i))
-}
-
-function fault(
-  kind: FaultKind,
-  atMs: number,
-  forMs: number,
-  nodes: readonly number[],
-  others: readonly number[] = [],
-): Fault {
-  return { kind, atMs, forMs, nodes, others }
 }
 
 function drawWithGateways(options: PlanOptions): Plan {
