@@ -14,6 +14,7 @@ import { ShutdownSequence } from '../../../messaging/shutdown/shutdown-sequence.
 import { createServices, type Services } from '../../../services/assembly/services.js'
 import type { Authority } from '../../../services/authority/authority.js'
 import type { LiveDirectory } from '../../../services/directory/live-directory.js'
+import type { DiskFaults, WriteKind } from '../../../services/snapshots/disk/memory-backend.js'
 import { FencedStore } from '../../../services/snapshots/fenced-store.js'
 import { SNAPSHOT_LIMITS } from '../../../services/snapshots/limits.js'
 import { ObjectBackend } from '../../../services/snapshots/object/object-backend.js'
@@ -24,7 +25,7 @@ import { HEARTBEAT_DEFAULTS } from '../../../transport/defaults.js'
 import { hasDisk } from '../plan/plan.js'
 import type { Step } from '../rules/rule.js'
 import type { SimNode } from '../simulation.js'
-import { OpenDisk, type SimulatedDisk, type SyncResult } from './disk.js'
+import type { SimulatedDisk } from './disk.js'
 import { LockUser } from './lock-user.js'
 import { SimulatedMember } from './member.js'
 import type { SimProcesses } from './processes.js'
@@ -54,7 +55,6 @@ export class SimProcess {
   readonly authority: Authority
   readonly services: Services
   readonly locks = new LockUser(this)
-  private readonly openDisk: OpenDisk
   private readonly shutdown: ShutdownSequence
   private fullUntilMs = 0
   /** The writes that wait for a hung disk. */
@@ -70,19 +70,13 @@ export class SimProcess {
     this.shutdown = new ShutdownSequence(member.clock, logger)
     const runtime = this.runtimeOf(member)
     this.member = member
-    this.openDisk = new OpenDisk(
-      disk,
-      () => this.sync(),
-      () => sim.nowMs,
-    )
+    const faults: DiskFaults = { read: async () => {}, sync: (kind) => this.sync(kind) }
     this.services = createServices(runtime, {
       identity: { nodeId: node.nodeId, uid: node.uid },
       clusterName: 'simulation',
       downing: sim.downing,
       detectionMs: () => silenceOf(HEARTBEAT_DEFAULTS),
-      disk: !hasDisk(all.plan.settings, node)
-        ? undefined
-        : { storage: this.openDisk, openSnapshots: () => this.openDisk },
+      disk: hasDisk(all.plan.settings, node) ? disk.mount(faults, 'simulated', ignore) : undefined,
       snapshots: connectStore(this),
       acceptOlderSnapshots: false,
       compactBytesMin: COMPACT_BYTES,
@@ -211,9 +205,10 @@ export class SimProcess {
 
   /**
    * Simulates one disk sync, under the plan's disk faults and random periods in which the disk is nearly
-   * full.
+   * full, and refuses only snapshots. A process that is killed first never wakes, so its write is lost. Synced
+   * data is never damaged.
    */
-  private async sync(): Promise<SyncResult> {
+  private async sync(kind: WriteKind): Promise<string | undefined> {
     const { sim, plan, random, diskFaultOf } = this.all
     const { node } = this.member
     if (this.all.chance(FULL.share))
@@ -223,8 +218,8 @@ export class SimProcess {
     await this.sleep(SYNC_MS)
     while (diskFaultOf(node) === 'diskHang')
       await new Promise<void>((resume) => void this.hungWrites.push(resume))
-    if (diskFaultOf(node) === 'diskFull') return 'full'
-    return isNearlyFull ? 'nearlyFull' : 'synced'
+    const isFull = diskFaultOf(node) === 'diskFull' || (isNearlyFull && kind === 'snapshot')
+    return isFull ? 'the disk is full' : undefined
   }
 
   private runExitEvent({ frozen, ended }: SimNode): void {

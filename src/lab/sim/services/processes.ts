@@ -111,8 +111,7 @@ export class SimProcesses implements Rule {
   tick(): void {
     for (const run of this.running) if (run.node.ended !== undefined) this.running.delete(run)
     for (const { disk, authority, member } of this.byUid.values())
-      if (!this.areVotersDurable || !hasDisk(this.plan.settings, member.node))
-        disk.noteVote(authority.record, this.sim.nowMs)
+      if (!this.areVotersDurable || !hasDisk(this.plan.settings, member.node)) disk.noteVote(authority.record)
   }
 
   truthChanged(): void {
@@ -159,7 +158,7 @@ export class SimProcesses implements Rule {
     const incarnations = fleet.posts.find((host) => host.lives.includes(node))?.lives ?? []
     const previous = incarnations[incarnations.indexOf(node) - 1]
     const previousProcess = this.byUid.get(previous?.uid ?? '')
-    if (previousProcess === undefined) return new SimProcess(this, node, new SimulatedDisk())
+    if (previousProcess === undefined) return new SimProcess(this, node, new SimulatedDisk(this.sim))
     if (fleet.startOf(node)?.isComeback === true) {
       previousProcess.member.moveTo(node)
       return previousProcess
@@ -169,7 +168,7 @@ export class SimProcesses implements Rule {
       this.plan.settings.dataDir === 'kept' &&
       hasDisk(this.plan.settings, node) &&
       previous?.hasLostDisk === false
-    return new SimProcess(this, node, keepsDisk ? previousProcess.disk : new SimulatedDisk())
+    return new SimProcess(this, node, keepsDisk ? previousProcess.disk : new SimulatedDisk(this.sim))
   }
 }
 

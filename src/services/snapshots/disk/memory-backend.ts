@@ -1,4 +1,10 @@
-/** A member's snapshot disk in memory, for nodes in virtual time. It follows the rules of `DiskBackend`. */
+/**
+ * A member's `dataDir` in memory, for nodes in virtual time. `testCluster` and the simulator each add their own
+ * faults to it.
+ */
+import { SkeinError } from '../../../base/errors.js'
+import { type OnFault, WriteMonitor } from '../../storage/faults.js'
+import type { Register, Storage, StoragePart } from '../../storage/storage.js'
 import type { ClaimMeta, FileStore, SnapshotMeta, UnitRecord } from '../model/backend.js'
 import {
   forbids,
@@ -10,7 +16,9 @@ import {
 } from '../model/order.js'
 import { UnitQueue } from '../unit-queue.js'
 
-interface Stored {
+const REGISTER_KEY = 'register'
+
+export interface Stored {
   readonly mark: SnapshotMeta
   readonly bytes: Uint8Array
 }
@@ -26,6 +34,112 @@ export interface DiskAccess {
   write(): Promise<void>
 }
 
+/** An `overwrite` replaces the value of a register, whose file is preallocated. It needs no free space. */
+export type WriteKind = 'overwrite' | 'entries' | 'snapshot'
+
+/** The faults that one process meets on its disk. */
+export interface DiskFaults {
+  /** Resolves when a read completes. */
+  read(): Promise<void>
+  /**
+   * Resolves when a write is synced, or with the reason why there is no room for it. The write is lost if this
+   * rejects or never settles.
+   */
+  sync(kind: WriteKind): Promise<string | undefined>
+}
+
+/** The contents of a disk, which outlive its processes. */
+export class MemoryDisk {
+  readonly parts = new Map<string, Map<string, Uint8Array>>()
+  readonly snapshots: MemorySnapshots = new Map()
+
+  /** Opens the disk for one process. */
+  mount(
+    faults: DiskFaults,
+    dataDir: string,
+    onFault: OnFault,
+  ): { readonly storage: Storage; openSnapshots(onFault: OnFault): FileStore } {
+    const access = accessOf(faults, 'entries', new WriteMonitor(dataDir, onFault))
+    const opened = new Map<string, StoragePart>()
+    const part = (name: string): StoragePart => {
+      if (!opened.has(name)) opened.set(name, partOf(this.#recordsOf(name), access))
+      return opened.get(name)!
+    }
+    const snapshots = `${dataDir}/snapshots`
+    return {
+      storage: {
+        dataDir,
+        get fault() {
+          return access.fault
+        },
+        part,
+        register: (name) => this.#registerOf(this.#recordsOf(name), access, faults),
+        close: async () => {},
+      },
+      openSnapshots: (report) =>
+        new MemoryBackend(this.snapshots, accessOf(faults, 'snapshot', new WriteMonitor(snapshots, report))),
+    }
+  }
+
+  /** Called when a register has stored a value. */
+  protected registerWritten(_value: Uint8Array): void {}
+
+  #recordsOf(part: string): Map<string, Uint8Array> {
+    if (!this.parts.has(part)) this.parts.set(part, new Map())
+    return this.parts.get(part)!
+  }
+
+  /** Like the real file, it can be overwritten on a full disk. */
+  #registerOf(records: Map<string, Uint8Array>, access: DiskAccess, faults: DiskFaults): Register {
+    return {
+      read: async () => records.get(REGISTER_KEY)?.slice(),
+      write: async (value) => {
+        await (records.has(REGISTER_KEY) ? faults.sync('overwrite') : access.write())
+        records.set(REGISTER_KEY, new Uint8Array(value))
+        this.registerWritten(value)
+      },
+    }
+  }
+}
+
+function accessOf(faults: DiskFaults, kind: WriteKind, writes: WriteMonitor): DiskAccess {
+  return {
+    get fault() {
+      return writes.reason
+    },
+    read: () => faults.read(),
+    write: async () => {
+      const refusal = await faults.sync(kind)
+      await writes.over(async () => {
+        if (refusal !== undefined) throw new SkeinError('ERR_SKEIN_STORAGE', refusal, { retryable: true })
+      })
+    },
+  }
+}
+
+function partOf(records: Map<string, Uint8Array>, access: DiskAccess): StoragePart {
+  return {
+    get: async (key) => records.get(key)?.slice(),
+    async *entries(from = '') {
+      const found = [...records].filter(([key]) => compareKeys(key, from) >= 0)
+      found.sort(([a], [b]) => compareKeys(a, b))
+      for (const [key, value] of found) yield [key, value.slice()]
+    },
+    write: async (changes) => {
+      await access.write()
+      for (const { key, value } of changes) {
+        if (value === undefined) records.delete(key)
+        else records.set(key, new Uint8Array(value))
+      }
+    },
+  }
+}
+
+function compareKeys(a: string, b: string): number {
+  return Buffer.compare(Buffer.from(a), Buffer.from(b))
+}
+
+/** The snapshots on a disk in memory. It follows the rules of `DiskBackend`. */
 export class MemoryBackend implements FileStore {
   readonly isHung = false
   readonly #contents: MemorySnapshots
