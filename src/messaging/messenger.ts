@@ -47,8 +47,7 @@ export type AnyTopic = string | AnyMessageType
 
 export abstract class Messenger<To> implements Messaging<To> {
   #topics!: TopicTable
-  #resolve!: (to: To) => PeerLink
-  #resolveSystem!: (to: To, isStream: boolean) => PeerLink
+  #calls!: Calls<To>
 
   /**
    * Must be called once, before any other method. `resolve` looks up a recipient and throws if it is unknown.
@@ -59,9 +58,8 @@ export abstract class Messenger<To> implements Messaging<To> {
     resolve: (to: To) => PeerLink,
     resolveSystem: (to: To, isStream: boolean) => PeerLink = resolve,
   ): void {
-    this.#resolveSystem = resolveSystem
     this.#topics = topics
-    this.#resolve = resolve
+    this.#calls = new Calls(topics, resolve, resolveSystem, (link) => this.isCurrent(link))
   }
 
   get [MESSAGE_BYTES_MAX](): number {
@@ -77,13 +75,7 @@ export abstract class Messenger<To> implements Messaging<To> {
   }
 
   send(to: To, topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
-    if (options !== undefined) checkSend(options, topic)
-    const turn = TURNS.count > 0 && isUserTopic(topic) ? holdingTurn() : undefined
-    if (turn !== undefined)
-      return sendInTurn(turn, this.#linkFor(to, nameOf(topic)), this.#peerOf(to), topic, value, options)
-    if (typeof topic === 'string') return this.#linkFor(to, topic).send(topic, value as Payload, options)
-    const type = typeOf(topic)
-    return this.#linkFor(to, type.topic).send(type.topic, payloadOf(type.input, value), options)
+    return this.#calls.send(to, undefined, topic, value, options)
   }
 
   request<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
@@ -98,40 +90,16 @@ export abstract class Messenger<To> implements Messaging<To> {
   }
 
   [UNMEASURED]<Out>(to: To, topic: AnyTopic, value?: unknown, options?: RequestOptions): Promise<Out> {
-    try {
-      const turn = TURNS.count > 0 && isUserTopic(topic) ? requestingTurn() : undefined
-      if (turn !== undefined)
-        return requestInTurn(turn, this.#linkFor(to, nameOf(topic)), this.#peerOf(to), topic, value, options)
-      const type = typeof topic === 'string' ? undefined : typeOf(topic)
-      if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
-        options = resolveCall(checkRequest(options, topic), topic)
-      if (type === undefined)
-        return this.#linkFor(to, topic as string).request(
-          topic as string,
-          value as Payload,
-          options,
-        ) as Promise<Out>
-      const payload = payloadOf(type.input, value)
-      return this.#linkFor(to, type.topic).requestValue(type, payload, options) as Promise<Out>
-    } catch (error) {
-      return Promise.reject(error)
-    }
+    return this.#calls.request(to, undefined, topic, value, options) as Promise<Out>
   }
 
   stream<Stream>(to: To, topic: StreamTopic, source?: unknown, options?: StreamOptions): Stream {
-    return this[METER].stream(topic, (onEnded) => {
-      if (options !== undefined) checkStream(options, topic)
-      return openStream(topic, source, options, this[MESSAGE_BYTES_MAX], (name, chunks, own) =>
-        openInTurn(name, own, (late) =>
-          this.#linkFor(to, name, true).stream(name, chunks, { ...late, onEnded }),
-        ),
-      )
-    })
+    return this.#calls.stream(to, undefined, topic, source, options)
   }
 
   peer(to: To, extra?: unknown): Peer {
     refuseOptions(extra)
-    return this.#peerOf(to)
+    return new NamedPeer(this.#calls, to)
   }
 
   /** Whether a `Peer` handle can keep using this link without a new lookup. */
@@ -173,48 +141,106 @@ export abstract class Messenger<To> implements Messaging<To> {
   use(interceptor: Interceptor, options?: ListenOptions): Registration {
     return registered(() => this.#topics.interceptors.add(interceptor), signalOf(options))
   }
+}
 
-  #peerOf(to: To): NamedPeer<To> {
-    return new NamedPeer(to, this.#resolve, (link) => this.isCurrent(link))
+/**
+ * Makes the calls of a node and of its `Peer` handles. It lets a running turn hold the call, checks the options,
+ * encodes the value, and passes it to the recipient's link. `peer` is the handle that makes the call, if one does.
+ */
+class Calls<To> {
+  constructor(
+    readonly topics: TopicTable,
+    readonly resolve: (to: To) => PeerLink,
+    private readonly resolveSystem: (to: To, isStream: boolean) => PeerLink,
+    readonly isCurrent: (link: PeerLink) => boolean,
+  ) {}
+
+  send(to: To, peer: Handle<To>, topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
+    if (options !== undefined) checkSend(options, topic)
+    const turn = TURNS.count > 0 && isUserTopic(topic) ? holdingTurn() : undefined
+    const type = typeof topic === 'string' ? undefined : typeOf(topic)
+    const name = type === undefined ? (topic as string) : type.topic
+    const link = this.linkFor(to, peer, name)
+    if (turn !== undefined)
+      return sendInTurn(turn, link, peer ?? new NamedPeer(this, to), topic, value, options)
+    return link.send(name, type === undefined ? (value as Payload) : payloadOf(type.input, value), options)
   }
 
-  #linkFor(to: To, topic: string, isStream = false): PeerLink {
+  request(
+    to: To,
+    peer: Handle<To>,
+    topic: AnyTopic,
+    value: unknown,
+    options?: RequestOptions,
+  ): Promise<unknown> {
     try {
-      return isSystemTopic(topic) ? this.#resolveSystem(to, isStream) : this.#resolve(to)
+      const turn = TURNS.count > 0 && isUserTopic(topic) ? requestingTurn() : undefined
+      const type = typeof topic === 'string' ? undefined : typeOf(topic)
+      const name = type === undefined ? (topic as string) : type.topic
+      if (turn !== undefined) {
+        const link = this.linkFor(to, peer, name)
+        return requestInTurn(turn, link, peer ?? new NamedPeer(this, to), topic, value, options)
+      }
+      if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
+        options = resolveCall(checkRequest(options, topic), topic)
+      if (type === undefined) return this.linkFor(to, peer, name).request(name, value as Payload, options)
+      const payload = payloadOf(type.input, value)
+      return this.linkFor(to, peer, name).requestValue(type, payload, options)
     } catch (error) {
-      this[METER].suspect('out', topic, error)
-      throw about(error, undefined, topic, false)
+      return Promise.reject(error)
+    }
+  }
+
+  stream<Stream>(
+    to: To,
+    peer: Handle<To>,
+    topic: StreamTopic,
+    source: unknown,
+    options?: StreamOptions,
+  ): Stream {
+    return this.topics.meter.stream(topic, (onEnded) => {
+      if (options !== undefined) checkStream(options, topic)
+      return openStream(topic, source, options, this.topics.options.messageBytesMax, (name, chunks, own) =>
+        openInTurn(name, own, (late) =>
+          this.linkFor(to, peer, name, true).stream(name, chunks, { ...late, onEnded }),
+        ),
+      )
+    })
+  }
+
+  private linkFor(to: To, peer: Handle<To>, topic: string, isStream = false): PeerLink {
+    try {
+      if (peer !== undefined) return NamedPeer.currentLinkOf(peer)
+      return isSystemTopic(topic) ? this.resolveSystem(to, isStream) : this.resolve(to)
+    } catch (error) {
+      this.topics.meter.suspect('out', topic, error)
+      throw about(error, peer && NamedPeer.lastLinkOf(peer).sender, topic, false)
     }
   }
 }
+
+type Handle<To> = NamedPeer<To> | undefined
 
 /**
  * A `Peer` handle. It caches the link and looks the recipient up again when that link is no longer current.
  */
 class NamedPeer<To> implements Peer {
+  readonly #calls: Calls<To>
   readonly #to: To
-  readonly #resolve: (to: To) => PeerLink
-  readonly #isCurrent: (link: PeerLink) => boolean
   #link: PeerLink
 
-  constructor(to: To, resolve: (to: To) => PeerLink, isCurrent: (link: PeerLink) => boolean) {
-    this.#isCurrent = isCurrent
+  constructor(calls: Calls<To>, to: To) {
+    this.#calls = calls
     this.#to = to
-    this.#resolve = resolve
-    this.#link = resolve(to)
+    this.#link = calls.resolve(to)
   }
 
   send(topic: AnyTopic, value: unknown, options?: SendOptions): boolean {
-    if (options !== undefined) checkSend(options, topic)
-    const turn = TURNS.count > 0 && isUserTopic(topic) ? holdingTurn() : undefined
-    if (turn !== undefined) return sendInTurn(turn, this.#current(nameOf(topic)), this, topic, value, options)
-    if (typeof topic === 'string') return this.#current(topic).send(topic, value as Payload, options)
-    const type = typeOf(topic)
-    return this.#current(type.topic).send(type.topic, payloadOf(type.input, value), options)
+    return this.#calls.send(this.#to, this, topic, value, options)
   }
 
   request<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
-    const { meter } = this.#link.endpoint.topics
+    const { meter } = this.#calls.topics
     if (!meter.isOn && CALL_TRACERS.size === 0) return this[UNMEASURED](topic, value, options)
     return meter.request(topic, this.#unmeasured.bind(this, topic, value, options)) as Promise<Out>
   }
@@ -225,34 +251,11 @@ class NamedPeer<To> implements Peer {
   }
 
   [UNMEASURED]<Out>(topic: AnyTopic, value: unknown, options?: RequestOptions): Promise<Out> {
-    try {
-      const turn = TURNS.count > 0 && isUserTopic(topic) ? requestingTurn() : undefined
-      if (turn !== undefined)
-        return requestInTurn(turn, this.#current(nameOf(topic)), this, topic, value, options)
-      const type = typeof topic === 'string' ? undefined : typeOf(topic)
-      if (type?.timeoutMs !== undefined || (options !== undefined && !hasOnlyTimeout(options)))
-        options = resolveCall(checkRequest(options, topic), topic)
-      if (type === undefined)
-        return this.#current(topic as string).request(
-          topic as string,
-          value as Payload,
-          options,
-        ) as Promise<Out>
-      const payload = payloadOf(type.input, value)
-      return this.#current(type.topic).requestValue(type, payload, options) as Promise<Out>
-    } catch (error) {
-      return Promise.reject(error)
-    }
+    return this.#calls.request(this.#to, this, topic, value, options) as Promise<Out>
   }
 
   stream<Stream>(topic: StreamTopic, source?: unknown, options?: StreamOptions): Stream {
-    const { endpoint } = this.#link
-    return endpoint.topics.meter.stream(topic, (onEnded) => {
-      if (options !== undefined) checkStream(options, topic)
-      return openStream(topic, source, options, endpoint.options.messageBytesMax, (name, chunks, own) =>
-        openInTurn(name, own, (late) => this.#current(name).stream(name, chunks, { ...late, onEnded })),
-      )
-    })
+    return this.#calls.stream(this.#to, this, topic, source, options)
   }
 
   get writableNeedDrain(): boolean {
@@ -266,23 +269,18 @@ class NamedPeer<To> implements Peer {
     return this.#link.association.ended === undefined ? this.#link.drain() : Promise.resolve()
   }
 
+  static currentLinkOf<To>(peer: NamedPeer<To>): PeerLink {
+    if (!peer.#calls.isCurrent(peer.#link)) peer.#link = peer.#calls.resolve(peer.#to)
+    return peer.#link
+  }
+
+  static lastLinkOf<To>(peer: NamedPeer<To>): PeerLink {
+    return peer.#link
+  }
+
   static outboxesOf(peer: Peer): Pick<Peer, 'writableNeedDrain' | 'drain'> {
     return #link in peer ? peer.#link.outboxes : peer
   }
-
-  #current(topic: string): PeerLink {
-    try {
-      if (!this.#isCurrent(this.#link)) this.#link = this.#resolve(this.#to)
-      return this.#link
-    } catch (error) {
-      this.#link.endpoint.topics.meter.suspect('out', topic, error)
-      throw about(error, this.#link.sender, topic, false)
-    }
-  }
-}
-
-function nameOf(topic: AnyTopic): string {
-  return typeof topic === 'string' ? topic : typeOf(topic).topic
 }
 
 function sendInTurn<To>(
