@@ -273,8 +273,8 @@ export class Delegation {
     // The member does not support delegation, so it cannot have handled the request. Send a plain one.
     this.numbering.withoutDelegation.add(member.uid)
     if (!this.open.delete(request)) return
-    request.link.requests
-      .ask(topic, bytes, { ...this.requestOptions, headers })
+    request.link
+      .requestNow(topic, bytes, { ...this.requestOptions, headers })
       .then(request.resolve, request.reject)
   }
 

@@ -254,7 +254,7 @@ export class LaneInbox implements Work {
       const { kind, topic, bytes, correlation } = frame
       waiting.withdraw(frame)
       if (kind === MESSAGE) letters.add(reportedTopic(topic!.name, bytes), bytes.length, false)
-      else link.requests.conclude(correlation)
+      else link.requests.resume(correlation)
     }
     letters.close()
     // The lane acknowledges nothing more, so that the sender reports these messages too.
@@ -399,7 +399,7 @@ export class LaneInbox implements Work {
     if (obstacle !== undefined || this.lane.isMuted || !this.hasTime) return false
     if (this.yields(kind, frame.arrival)) return false
     waiting.withdraw(frame)
-    if (kind === RESPONSE) link.requests.conclude(correlation)
+    if (kind === RESPONSE) link.requests.resume(correlation)
     else {
       this.costs?.onDispatch(topic)
       link.certificate = frame.certificate
@@ -461,7 +461,7 @@ export class LaneInbox implements Work {
   private releaseResponses(waiting: WaitingFrames): void {
     for (const response of waiting.responses) {
       waiting.withdraw(response)
-      this.link.requests.conclude(response.correlation)
+      this.link.requests.resume(response.correlation)
     }
   }
 

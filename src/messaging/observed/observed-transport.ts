@@ -64,7 +64,7 @@ export function instanceReports({
     const reports = all.get(router) ?? new Map<string, InstanceReport>()
     all.set(router, reports)
     for (const { address, state, problem, incarnation } of instances) {
-      const calls = incarnation && endpoint.plane.get(incarnation.uid)?.client.requests.measured
+      const calls = incarnation && endpoint.plane.get(incarnation.uid)?.client.measured
       reports.set(address, { router, address, state, problem, calls })
     }
   }

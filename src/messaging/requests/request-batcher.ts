@@ -1,6 +1,6 @@
 /**
- * Follows the *tasks* that make requests to one peer. A task is one run of synchronous code, until its requests are
- * written. It matters in two ways:
+ * Decides which requests to one peer share a write. It follows the *tasks* that make them. A task is one run of
+ * synchronous code, until its requests are written. It matters in two ways:
  *
  * - Its straight writes can be *gathered*: the socket holds them, and sends them in one system call at the task's end.
  * - If it blocks the event loop, the timeouts of its requests start again at its end, since the peer had no chance.
@@ -8,7 +8,8 @@
 import { inMicrotask } from '../../base/time/microtasks.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import type { Link } from '../ports.js'
-import type { RequestTable } from './request-table.js'
+import { BurstSplitter } from './burst-splitter.js'
+import type { PendingRequest, RequestTable } from './request-table.js'
 
 const { lagMs: LAG_MS } = MESSAGING_LIMITS
 /**
@@ -19,11 +20,11 @@ const GATHERING_TASKS = 8
 const TASK_MASK = 0xfff_ffff
 
 /** Only this class writes its public fields. Speed: they are no getters, because each request reads them. */
-export class RequestTasks {
+export class RequestBatcher extends BurstSplitter {
   /** The number of the running task, or else of the next one. */
-  current = 0
+  private current = 0
   /** The requests that the running task has made. */
-  requests = 0
+  burstSize = 0
   /** Whether to gather the next request: it is not the first of its task, or recent tasks had several. */
   gathers = false
   /** The time of the running task's first request. */
@@ -38,26 +39,31 @@ export class RequestTasks {
   constructor(
     private readonly link: Link,
     private readonly table: RequestTable,
-  ) {}
+  ) {
+    super()
+  }
 
   /** Counts a request that `isWritten`, or else is queued. The first one of a task schedules that task's end. */
-  onRequest(nowMs: number, isWritten: boolean): void {
+  add(request: PendingRequest, nowMs: number, isWritten: boolean): void {
     const { endpoint, association } = this.link
-    if (endpoint.loop === undefined) return
-    this.requests += 1
-    if (this.requests > 1) {
-      if (!isWritten) this.hasQueued = true
-      return
+    request.task = this.current
+    if (endpoint.loop !== undefined) this.burstSize += 1
+    if (this.burstSize > 1) this.hasQueued ||= !isWritten
+    else if (this.burstSize === 1) {
+      this.startedMs = nowMs
+      this.gathers = true
+      // A request that is already written needs no tick, unless later ones wait for the flush.
+      if (isWritten || (association.ordinary?.outbox.unsentBytes === 0 && this.table.size === 1))
+        inMicrotask(this.onTaskEnd)
+      else {
+        this.hasQueued = true
+        this.onTaskEnd()
+      }
     }
-    this.startedMs = nowMs
-    this.gathers = true
-    // A request that is already written needs no tick, unless later ones wait for the flush.
-    if (isWritten || (association.ordinary?.outbox.unsentBytes === 0 && this.table.size === 1))
-      inMicrotask(this.onTaskEnd)
-    else {
-      this.hasQueued = true
-      this.onTaskEnd()
-    }
+    if (isWritten) return this.onWritten(this.table.size)
+    const lane = association.ordinary
+    if (lane?.isBlocked === false && this.onRequest(this.table.size, lane.outbox.highestSentPosition))
+      lane.flush()
   }
 
   /**
@@ -75,11 +81,11 @@ export class RequestTasks {
       return endpoint.loop!.nextTurn(this.onTaskEnd)
     }
     this.wait = 'nothing'
-    if (this.requests > 1 || this.gatheringTasksLeft > 0) this.endGathering()
+    if (this.burstSize > 1 || this.gatheringTasksLeft > 0) this.endGathering()
     const nowMs = endpoint.backlog.clock.nowMs()
     if (nowMs - this.startedMs >= LAG_MS) this.table.restartTimeouts(this.current, nowMs)
     this.current = (this.current + 1) & TASK_MASK
-    this.requests = 0
+    this.burstSize = 0
     this.hasQueued = false
     this.gathers = this.gatheringTasksLeft > 0
   }
@@ -88,7 +94,7 @@ export class RequestTasks {
   private endGathering(): void {
     this.link.association.ordinary?.staged?.sendGathered()
     this.gatheringTasksLeft -= 1
-    if (this.requests === 1) return
+    if (this.burstSize === 1) return
     const isRepeated = ((this.current - this.lastTaskWithSeveral) & TASK_MASK) <= GATHERING_TASKS
     this.gatheringTasksLeft = isRepeated ? GATHERING_TASKS : 1
     this.lastTaskWithSeveral = this.current

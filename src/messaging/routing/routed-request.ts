@@ -81,7 +81,7 @@ export class RoutedRequest implements RequestObserver {
     const remainingMs = Math.max(1, Math.round(this.endMs - nowMs))
     const attemptMs = attemptTimeoutMs === undefined ? remainingMs : Math.min(attemptTimeoutMs, remainingMs)
     const link = call === undefined ? straightLinkOf(routing, routee, this.type) : undefined
-    const isWritten = link?.requests.askStraight(topic, this.payload, options, attemptMs) === true
+    const isWritten = link?.requests.tryWriteStraight(topic, this.payload, options, attemptMs) === true
     routing.budget.deposit(nowMs)
     this.key = key
     this.health = health
@@ -106,7 +106,7 @@ export class RoutedRequest implements RequestObserver {
     const observer = isPlain ? this : undefined
     if (observer !== undefined) this.context = currentContext()
     this.begin()
-    const response = requests.complete(topic, bytes, options, attemptMs, type !== undefined, observer)
+    const response = requests.register(topic, bytes, options, attemptMs, type !== undefined, observer)
     if (observer !== undefined) return response
     // A schema must run in the caller's async context.
     return response.then(
@@ -212,8 +212,8 @@ export class RoutedRequest implements RequestObserver {
     let nowMs = sentMs
     if (link !== undefined) {
       nowMs = link.endpoint.plane.writes.nowMs()
-      link.requests.measured ??= { calls: 0, errors: 0, totalMs: 0 }
-      const { measured } = link.requests
+      link.measured ??= { calls: 0, errors: 0, totalMs: 0 }
+      const { measured } = link
       measured.calls += 1
       measured.totalMs += nowMs - sentMs
       if (outcome !== 'success') measured.errors += 1
