@@ -27,7 +27,7 @@ import {
   type StreamHost,
 } from './stream.js'
 import { StreamHandle } from './stream-handle.js'
-import { TextBatch } from './text-batch.js'
+import { TextBatch } from './stream-writer.js'
 import { isShortText, writeFramed, writeFramedTexts } from './value-writing.js'
 import { Windows } from './windows.js'
 
