@@ -8,7 +8,7 @@ import { UNIT_TOPIC, WARM_UP_TOPIC } from '../../messaging/dispatch/topics.js'
 import { FrameWriter } from '../../messaging/peers/frame-writer.js'
 import type { PeerLink } from '../../messaging/peers/peer-link.js'
 import type { Link } from '../../messaging/ports.js'
-import { StreamTable } from '../../messaging/streams/streams.js'
+import { StreamWriter } from '../../messaging/streams/stream-writer.js'
 import { unitLabel } from '../../services/units/delivery/call-labels.js'
 import { DATA_OVERHEAD_BYTES, DataKind } from '../../wire/data-frame.js'
 import type { MessageBytes } from './host-protocol.js'
@@ -31,8 +31,8 @@ export class MessageMeter {
     const links = FrameWriter.prototype as PeerLink
     const [postFast, postAny] = [links['postFast'], links['postAny']]
     const { postStraight } = links
-    const { writeData } = StreamTable.prototype
-    const frame = StreamTable.prototype['frame']
+    const { writeData } = StreamWriter.prototype
+    const frame = StreamWriter.prototype['frame']
     links.postStraight = function (...args) {
       const isWritten = postStraight.apply(this, args)
       if (isWritten) meter.posted(this, args[0] & 0xff, args[1], args[3])
@@ -48,11 +48,11 @@ export class MessageMeter {
       meter.posted(this, args[0], args[1], args[3])
       return lane
     }
-    StreamTable.prototype.writeData = function (stream, bytes, from, to) {
+    StreamWriter.prototype.writeData = function (stream, bytes, from, to) {
       writeData.call(this, stream, bytes, from, to)
       meter.add(this['link'], stream.topic, to - from)
     }
-    StreamTable.prototype['frame'] = function (stream, values, bytesMax) {
+    StreamWriter.prototype['frame'] = function (stream, values, bytesMax) {
       const bytes = frame.call(this, stream, values, bytesMax)
       meter.add(this['link'], stream.topic, bytes)
       return bytes

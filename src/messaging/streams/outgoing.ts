@@ -28,7 +28,7 @@ export interface OutgoingOwner {
 export class OutgoingHalf {
   /** True once the end frame has been written. */
   isEnded = false
-  /** True while the stream is in the ready queue of its `StreamTable`. */
+  /** True while the stream is in the ready queue of its `StreamWriter`. */
   isQueued = false
   /** True once the peer has closed its input. */
   isUnwanted = false

@@ -8,19 +8,21 @@ import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { Deadline } from '../../base/time/deadlines.js'
 import { FailureCode } from '../../wire/data-frame.js'
 import type { Payload } from '../bytes.js'
-import type { LoopPace } from '../dispatch/loop-pace.js'
+import { LoopPace } from '../dispatch/loop-pace.js'
 import { isSource, isUnsent, unsentResult, yieldResponses } from '../dispatch/results.js'
 import { discard, type Source } from '../dispatch/sources.js'
 import { RESERVED_TOPICS } from '../dispatch/topics.js'
 import { about, isRefusal, peerText, remoteFailure, textOf } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
 import { encodeIssues, refusedRequestIssues } from '../invalid-message.js'
-import { type ContextHost, InboundContext } from '../message-context.js'
-import type { CallMeter, StreamEnded } from '../metering/call-meter.js'
-import type { Endpoint } from '../ports.js'
+import { MESSAGING_LIMITS } from '../limits.js'
+import { InboundContext } from '../message-context.js'
+import type { StreamEnded } from '../metering/call-meter.js'
+import type { Link } from '../ports.js'
 import type { MessageStream, Sender, StreamHandler, StreamOptions } from '../types.js'
 import { IncomingHalf, type IncomingOwner } from './incoming.js'
 import { OutgoingHalf, type OutgoingOwner } from './outgoing.js'
+import type { StreamWriter } from './stream-writer.js'
 import { ReceiveWindow } from './windows.js'
 
 /** The options of one attempt to open a stream. */
@@ -31,33 +33,13 @@ export interface OpenOptions extends Omit<StreamOptions, 'parent'> {
   readonly onEnded?: StreamEnded | undefined
 }
 
-/** The operations that a stream needs from its `StreamTable`. */
+/** What a stream needs from its `StreamTable`. */
 export interface StreamHost {
-  readonly contextHost: ContextHost
-  readonly peer: Sender
-  /** The peer as handlers see it. */
-  readonly from: Sender
-  readonly isFree: boolean
-  readonly timers: Pick<Endpoint['plane'], 'set' | 'clear' | 'writes'>
-  /** The receive window of a stream that opens now. */
-  readonly initialWindowBytes: number
-  /** Undefined if streams of this topic never pause for the event loop. */
-  paceFor(topic: string): LoopPace | undefined
-  schedule(stream: Stream): void
-  accept(stream: Stream): void
-  forget(stream: Stream): void
-  noteReset(): void
-  /** Counts a handler as running until `result` settles, which may be after the stream has ended. */
-  follow(topic: string, result: Promise<unknown>): Promise<unknown>
-  handlerFailed(error: unknown, context: InboundContext): void
-  readonly meter: CallMeter
-  writeData(stream: Stream, bytes: Uint8Array, from: number, to: number): void
-  writeValue(stream: Stream, payload: Payload, bytesMax: number): number
-  grant(stream: Stream, bytes: number, hasWaited: boolean): void
-  writeEnd(stream: Stream): void
-  /** Returns the last credit, and tells the opener to close its source. */
-  writeInputClosed(stream: Stream, bytes: number): void
-  writeReset(stream: Stream, code: FailureCode, text: string, error?: unknown): void
+  readonly link: Link
+  readonly writer: StreamWriter
+  /** The number of open streams with the peer. */
+  readonly size: number
+  remove(stream: Stream): void
 }
 
 /** A stream failure: the error for local readers, and the reset frame for the peer. */
@@ -91,9 +73,23 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
     /** The local time at which the stream times out. */
     readonly deadlineMs: number,
   ) {
-    this.window = new ReceiveWindow(table.initialWindowBytes)
-    this.incoming = new IncomingHalf(this, table.paceFor(topic), this.window.bytes)
-    this.outgoing = new OutgoingHalf(this, table.paceFor(topic))
+    const { fullWindowStreamsMax, streamWindowBytes, streamSmallWindowBytes } = MESSAGING_LIMITS
+    const { backlog } = table.link.endpoint
+    // skein's own streams never pause for the event loop.
+    const isPaced = backlog.isTimed && !topic.startsWith(RESERVED_TOPICS)
+    this.window = new ReceiveWindow(
+      table.size < fullWindowStreamsMax ? streamWindowBytes : streamSmallWindowBytes,
+    )
+    this.incoming = new IncomingHalf(this, isPaced ? new LoopPace(backlog) : undefined, this.window.bytes)
+    this.outgoing = new OutgoingHalf(this, isPaced ? new LoopPace(backlog) : undefined)
+  }
+
+  protected get peer(): Sender {
+    return this.table.link.sender
+  }
+
+  protected get endpoint(): Link['endpoint'] {
+    return this.table.link.endpoint
   }
 
   /** Handles a reset frame from the peer. */
@@ -107,13 +103,14 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   startTimer(): void {
     if (this.deadlineMs === Number.POSITIVE_INFINITY) return
     this.timeout = new Deadline(() => this.onTimeout())
-    this.table.timers.set(this.timeout, this.deadlineMs)
+    this.endpoint.plane.set(this.timeout, this.deadlineMs)
   }
 
   // ---- frames
 
   onData(bytes: Uint8Array, from: number, to: number): void {
-    if (!this.incoming.receive(bytes, from, to)) this.breach('data beyond its credit or after its end')
+    if (!this.incoming.receive(bytes, from, to))
+      this.onProtocolError('data beyond its credit or after its end')
   }
 
   onEnd(): void {
@@ -127,12 +124,12 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   }
 
   onReset(code: FailureCode, text: string, details?: MessageHeaders): void {
-    this.onResetBy(this.table.peer, code, text, details)
+    this.onResetBy(this.peer, code, text, details)
   }
 
   /** Resets this stream after a protocol violation by the peer. Other streams are unaffected. */
-  breach(what: string): void {
-    const text = `stream ${JSON.stringify(this.topic)}: ${peerText(this.table.peer)} sent ${what}`
+  onProtocolError(what: string): void {
+    const text = `stream ${JSON.stringify(this.topic)}: ${peerText(this.peer)} sent ${what}`
     this.abort({
       error: new SkeinError('ERR_SKEIN_STREAM_RESET', `${text}; the stream is reset`),
       code: FailureCode.remoteError,
@@ -143,31 +140,31 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   // ---- IncomingOwner and OutgoingOwner
 
   grant(bytes: number, hasWaited: boolean): void {
-    if (!this.isOver) this.table.grant(this, bytes, hasWaited)
+    if (!this.isOver) this.table.writer.grant(this, bytes, hasWaited)
   }
 
   abstract onLeft(ungrantedBytes: number): void
 
   get isFree(): boolean {
-    return !this.isOver && this.table.isFree
+    return !this.isOver && this.table.writer.isFree
   }
 
   onReady(): void {
-    this.table.schedule(this)
+    this.table.writer.schedule(this)
   }
 
   write(bytes: Uint8Array, from: number, to: number): void {
-    this.table.writeData(this, bytes, from, to)
+    this.table.writer.writeData(this, bytes, from, to)
   }
 
   writeValue(payload: Payload, bytesMax: number): number {
-    return this.table.writeValue(this, payload, bytesMax)
+    return this.table.writer.writeValue(this, payload, bytesMax)
   }
 
   onSourceEnd(): void {
     if (this.isOver) return
     this.outgoing.isEnded = true
-    this.table.writeEnd(this)
+    this.table.writer.writeEnd(this)
     this.onProgress()
   }
 
@@ -181,8 +178,8 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
   abort(how: StreamFailure): void {
     if (this.isOver) return
     this.release()
-    if (how.code !== undefined) this.table.writeReset(this, how.code, how.text ?? '', how.thrown)
-    this.table.noteReset()
+    if (how.code !== undefined) this.table.writer.writeReset(this, how.code, how.text ?? '', how.thrown)
+    this.endpoint.counters.streamsReset += 1
     this.outgoing.stop()
     this.incoming.fail(how.error, how.discard === true)
     this.onOver(how)
@@ -201,14 +198,14 @@ export abstract class Stream implements IncomingOwner, OutgoingOwner {
 
   private release(): void {
     this.isOver = true
-    this.table.forget(this)
-    if (this.timeout !== undefined) this.table.timers.clear(this.timeout)
+    this.table.remove(this)
+    if (this.timeout !== undefined) this.endpoint.plane.clear(this.timeout)
   }
 }
 
 export class OpenedStream extends Stream implements MessageStream {
   /** It was opened without a connection, so the dialer knows whether it is meant for one incarnation. */
-  isOfOutage = false
+  wasOpenedOffline = false
   readonly sent: Promise<void>
   private resolveSent!: () => void
   private rejectSent!: (error: unknown) => void
@@ -243,7 +240,7 @@ export class OpenedStream extends Stream implements MessageStream {
     this.signal = options?.signal ?? undefined
     this.onDiscarded = options?.onDiscarded
     this.onEnded = options?.onEnded
-    this.table.meter.addressed(this.topic, this.table.peer)
+    this.endpoint.topics.meter.addressed(this.topic, this.peer)
     this.startTimer()
     whenAborted(this.signal, this.onAbort)
     this.outgoing.start(source)
@@ -251,7 +248,7 @@ export class OpenedStream extends Stream implements MessageStream {
 
   /** Continues in another table. The peer must not have accepted the stream. */
   moveTo(table: StreamHost): void {
-    this.table.forget(this)
+    this.table.remove(this)
     this.table = table
   }
 
@@ -269,7 +266,7 @@ export class OpenedStream extends Stream implements MessageStream {
   }
 
   onAccept(windowBytes: number): void {
-    if (this.isAccepted) return this.breach('a second acceptance')
+    if (this.isAccepted) return this.onProtocolError('a second acceptance')
     this.isAccepted = true
     this.outgoing.open(windowBytes)
     this.onProgress()
@@ -287,7 +284,7 @@ export class OpenedStream extends Stream implements MessageStream {
 
   protected onTimeout(): void {
     this.abort({
-      error: timeoutError(this.table.peer, this.topic),
+      error: timeoutError(this.peer, this.topic),
       // A complete response stays readable.
       discard: !this.incoming.isEnded,
       code: FailureCode.canceled,
@@ -320,7 +317,7 @@ export class OpenedStream extends Stream implements MessageStream {
     if (broken.discard === true) this.onDiscarded?.(broken.error)
     // Leave an error from the source unchanged: it may concern another peer or topic.
     const isOfSource = broken.code === FailureCode.remoteError
-    this.rejectSent(isOfSource ? broken.error : about(broken.error, this.table.peer, this.topic, true))
+    this.rejectSent(isOfSource ? broken.error : about(broken.error, this.peer, this.topic, true))
   }
 }
 
@@ -332,17 +329,18 @@ export class AcceptedStream extends Stream {
 
   constructor(table: StreamHost, id: number, topic: string, deadlineMs: number, headers?: MessageHeaders) {
     super(table, id, topic, false, deadlineMs)
-    this.context = new InboundContext(table.from, topic, 'large', headers, table.contextHost, deadlineMs)
+    const { from, endpoint } = table.link
+    this.context = new InboundContext(from, topic, 'large', headers, endpoint.contextHost, deadlineMs)
   }
 
   start(handler: StreamHandler): void {
-    this.onEnded = this.table.meter.handleStream(this.context)
+    this.onEnded = this.endpoint.topics.meter.handleStream(this.context)
     try {
       const result: unknown = handler(this.incoming, this.context)
-      if (!this.isOver) this.table.accept(this)
+      if (!this.isOver) this.table.writer.writeAccept(this)
       if (isSource(result)) this.respondWith(result)
       else
-        this.table.follow(this.topic, Promise.resolve(result)).then(
+        this.countAsRunning(Promise.resolve(result)).then(
           (late) => this.onLateResult(late),
           (error) => this.onSourceFailed(error),
         )
@@ -355,7 +353,7 @@ export class AcceptedStream extends Stream {
   startLate(handler: StreamHandler | undefined, whyNone: string): void {
     if (this.isOver) return
     if (handler !== undefined) return this.start(handler)
-    const error = resetError(this.table.peer, this.topic, 'refused because this node has no handler for it')
+    const error = resetError(this.peer, this.topic, 'refused because this node has no handler for it')
     this.abort({ error, code: FailureCode.noHandler, text: whyNone })
   }
 
@@ -364,12 +362,12 @@ export class AcceptedStream extends Stream {
     // Tunnels and snapshot transfers leave their loop in order to cancel the stream.
     if (this.topic.startsWith(RESERVED_TOPICS)) return this.cancel()
     if (this.outgoing.isEnded) this.close()
-    else this.table.writeInputClosed(this, ungrantedBytes)
+    else this.table.writer.writeInputClosed(this, ungrantedBytes)
   }
 
   private cancel(): void {
     this.abort({
-      error: resetError(this.table.peer, this.topic, 'canceled by the local reader'),
+      error: resetError(this.peer, this.topic, 'canceled by the local reader'),
       code: FailureCode.canceled,
       text: 'the handler stopped reading',
     })
@@ -384,9 +382,9 @@ export class AcceptedStream extends Stream {
 
   /** Ends the stream normally, although the opener still sends. */
   private close(): void {
-    this.table.writeReset(this, FailureCode.closed, '')
+    this.table.writer.writeReset(this, FailureCode.closed, '')
     this.incoming.fail(
-      resetError(this.table.peer, this.topic, 'closed because its handler returned without reading'),
+      resetError(this.peer, this.topic, 'closed because its handler returned without reading'),
       true,
     )
     this.finish()
@@ -394,13 +392,13 @@ export class AcceptedStream extends Stream {
 
   /** No reset is needed: the opener's own timer started earlier. */
   protected onTimeout(): void {
-    this.abort({ error: resetError(this.table.peer, this.topic, `reset by its opener (${TIMED_OUT})`) })
+    this.abort({ error: resetError(this.peer, this.topic, `reset by its opener (${TIMED_OUT})`) })
   }
 
   onSourceFailed(error: unknown): void {
     // A handler that rethrows the stream's own error has not failed.
     if (this.isOver && error === this.failure) return
-    this.table.handlerFailed(error, this.context)
+    this.endpoint.handlerFailed(error, this.context)
     const issues = refusedRequestIssues(error)
     if (issues !== undefined) this.abort({ error, code: FailureCode.invalid, text: encodeIssues(issues) })
     else this.abort({ error, code: FailureCode.remoteError, text: textOf(error), thrown: error })
@@ -408,7 +406,15 @@ export class AcceptedStream extends Stream {
 
   /** The handler runs until its source has closed, as a generator does until the end of its `finally` blocks. */
   override onSourceClosing(closed: Promise<unknown>): void {
-    super.onSourceClosing(this.table.follow(this.topic, closed))
+    super.onSourceClosing(this.countAsRunning(closed))
+  }
+
+  /** Counts the handler as running until `result` settles, which may be after the stream has ended. */
+  private countAsRunning(result: Promise<unknown>): Promise<unknown> {
+    if (this.topic.startsWith(RESERVED_TOPICS)) return result
+    const { finish } = this.endpoint.topics.running.start(this.topic)
+    result.then(finish, finish)
+    return result
   }
 
   private onLateResult(result: unknown): void {
