@@ -221,7 +221,7 @@ export type {
   TopicMessagesOptions,
   TypedTopic,
 } from '../services/topics/topic.js'
-export type { Unit, UnitRequestOptions, UnitSendOptions } from '../services/units/delivery/unit-proxy.js'
+export type { Unit, UnitRequestOptions, UnitSendOptions } from '../services/units/delivery/unit.js'
 export { dispatch, type MessageCase, on } from '../services/units/dispatch.js'
 export type { HostedUnit, HostOptions, StandByOptions } from '../services/units/host.js'
 export type { Save, SaveReceipt } from '../services/units/save.js'

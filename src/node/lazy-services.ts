@@ -7,7 +7,8 @@ import { type ServiceRegistry, Services } from '../services/topics/registry.js'
 import type { Topic } from '../services/topics/topic.js'
 import { Topics } from '../services/topics/topics.js'
 import type { Hindrance } from '../services/units/delivery/errors.js'
-import { type OwnerDirectory, type Unit, UnitMessages } from '../services/units/delivery/unit-proxy.js'
+import type { Unit } from '../services/units/delivery/unit.js'
+import { type OwnerDirectory, UnitMessages } from '../services/units/delivery/unit-proxy.js'
 
 export class LazyServices {
   readonly #runtime: NodeRuntime

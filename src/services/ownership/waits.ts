@@ -206,6 +206,6 @@ class OwnerlessUnits {
 
   #hasOwner(unit: string): boolean {
     const place = locate(this.directory.get(UNIT_PREFIX + unit), this.runtime.cluster.state)
-    return place.isOpen || (place.obstacle !== 'start' && place.obstacle !== 'successor')
+    return place.isAvailable || (place.obstacle !== 'start' && place.obstacle !== 'successor')
   }
 }

@@ -11,7 +11,7 @@ import {
 } from '../../../src/services/units/allocation/fencing-token.js'
 import { Mailbox } from '../../../src/services/units/delivery/mailbox.js'
 import { readEntityMessage, shardQuery } from '../../../src/services/units/delivery/protocol.js'
-import type { Unit } from '../../../src/services/units/delivery/unit-proxy.js'
+import type { Unit } from '../../../src/services/units/delivery/unit.js'
 import { host } from '../../../src/services/units/host.js'
 import { decodeAllocation } from '../../../src/services/units/io/codec.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'

@@ -11,8 +11,13 @@ import {
 } from '../../../src/services/units/delivery/message-buffer.js'
 import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 
-const at = (uid: string, mark = 1): UnitLocation => ({ isOpen: true, uid, mark })
-const away = (uid: string, mark = 1): UnitLocation => ({ isOpen: false, obstacle: 'unreachable', uid, mark })
+const at = (uid: string, mark = 1): UnitLocation => ({ isAvailable: true, uid, mark })
+const away = (uid: string, mark = 1): UnitLocation => ({
+  isAvailable: false,
+  obstacle: 'unreachable',
+  uid,
+  mark,
+})
 
 function bufferOf() {
   const room = new MessageBuffer()
@@ -23,10 +28,10 @@ function bufferOf() {
       return `${effect.id} ${effect.type}${effect.type === 'expired' ? ` ${effect.obstacle}` : ''}`
     })
   let lastId = 0
-  const handOver = (place: UnitLocation, rest: Partial<UnitMessage> = {}) => {
+  const handOver = (location: UnitLocation, rest: Partial<UnitMessage> = {}) => {
     lastId += 1
     const message = { id: lastId, unit: 'u', bytes: 1, deadlineMs: 60_000, idempotent: false, ...rest }
-    return effectsOf([{ type: 'handedOver', message, place }])
+    return effectsOf([{ type: 'submitted', message, location }])
   }
   const pass = (ms: number) => {
     nowMs += ms
@@ -47,8 +52,8 @@ describe('a message to a unit', () => {
   it('waits while the owner is unreachable, then goes to the next owner in order', () => {
     const { effectsOf, handOver } = bufferOf()
     expect([handOver(away('a')), handOver(away('a')), handOver(away('a'))]).toEqual([[], [], []])
-    expect(effectsOf([{ type: 'moved', unit: 'other', place: at('b', 2) }])).toEqual([])
-    expect(effectsOf([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual([
+    expect(effectsOf([{ type: 'moved', unit: 'other', location: at('b', 2) }])).toEqual([])
+    expect(effectsOf([{ type: 'moved', unit: 'u', location: at('b', 2) }])).toEqual([
       '1 to b',
       '2 to b',
       '3 to b',
@@ -58,7 +63,10 @@ describe('a message to a unit', () => {
   it('fails at its deadline, and reports what it was waiting for', () => {
     const { room, handOver, pass } = bufferOf()
     handOver(away('a'), { deadlineMs: 500 })
-    handOver({ isOpen: false, obstacle: 'start', uid: undefined, mark: 0 }, { deadlineMs: 400, unit: 'v' })
+    handOver(
+      { isAvailable: false, obstacle: 'start', uid: undefined, mark: 0 },
+      { deadlineMs: 400, unit: 'v' },
+    )
     expect(room.nextDeadline()).toBe(400)
     expect(pass(399)).toEqual([])
     expect(pass(1)).toEqual(['2 expired start'])
@@ -71,16 +79,18 @@ describe('a message to a unit', () => {
     const { room, effectsOf, handOver } = bufferOf()
     handOver(at('a'))
     handOver(at('a'), { idempotent: true })
-    const broken = [1, 2].map((id) => ({ type: 'broken', id }) as const)
-    expect(effectsOf([{ type: 'moved', unit: 'u', place: away('a') }, ...broken])).toEqual(['1 broken'])
+    const broken = [1, 2].map((id) => ({ type: 'interrupted', id }) as const)
+    expect(effectsOf([{ type: 'moved', unit: 'u', location: away('a') }, ...broken])).toEqual([
+      '1 interrupted',
+    ])
     expect(room.nextDeadline()).toBe(60_000)
-    expect(effectsOf([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual(['2 to b'])
+    expect(effectsOf([{ type: 'moved', unit: 'u', location: at('b', 2) }])).toEqual(['2 to b'])
   })
 
   it('refused by the old owner goes to the new one at once', () => {
     const { effectsOf, handOver } = bufferOf()
     handOver(at('a'))
-    expect(effectsOf([{ type: 'moved', unit: 'u', place: at('b', 2) }])).toEqual([])
+    expect(effectsOf([{ type: 'moved', unit: 'u', location: at('b', 2) }])).toEqual([])
     expect(effectsOf([{ type: 'refused', id: 1 }])).toEqual(['1 to b'])
   })
 
@@ -112,7 +122,7 @@ describe('a message to a unit', () => {
     for (let count = 0; count < 3; count += 1) handOver(at('a'))
     effectsOf([1, 2, 3].map((id) => ({ type: 'refused', id }) as const))
     pass(DELIVERY_LIMITS.retryMinMs)
-    expect(effectsOf([{ type: 'givenUp', id: 1 }])).toEqual(['2 to a'])
+    expect(effectsOf([{ type: 'canceled', id: 1 }])).toEqual(['2 to a'])
   })
 })
 
@@ -157,7 +167,7 @@ describe('entities of one shard', () => {
     for (let count = 0; count < unitMessagesMax; count += 1) handOver(away('a'), { entity: 'slow' })
     expect(handOver(away('a'), { entity: 'slow' })).toEqual([`${unitMessagesMax + 1} full`])
     expect(handOver(away('a'), { entity: 'quick' })).toEqual([])
-    const moved = effectsOf([{ type: 'moved', unit: 'u', place: at('b', 2) }])
+    const moved = effectsOf([{ type: 'moved', unit: 'u', location: at('b', 2) }])
     expect([moved.length, moved.at(-1)]).toEqual([unitMessagesMax + 1, `${unitMessagesMax + 2} to b`])
   })
 
@@ -254,8 +264,8 @@ class BufferWorld {
     if (what === 'message' || what === 'idempotent') return this.#handOver(`${unit}`, what === 'idempotent')
     if (what === 'giveUp') {
       const id = [...this.messages.keys()].find((candidate) => !this.ends.has(candidate))
-      if (id !== undefined) this.#end(id, 'givenUp')
-      if (id !== undefined) this.run([{ type: 'givenUp', id }])
+      if (id !== undefined) this.#end(id, 'canceled')
+      if (id !== undefined) this.run([{ type: 'canceled', id }])
       return
     }
     if (what === 'cut') this.#cut.add(node)
@@ -273,7 +283,7 @@ class BufferWorld {
 
   #learn(places: readonly UnitLocation[]): void {
     this.#places.splice(0, 2, ...places)
-    this.run(places.map((place, unit) => ({ type: 'moved', unit: `${unit}`, place })))
+    this.run(places.map((location, unit) => ({ type: 'moved', unit: `${unit}`, location })))
   }
 
   run(inputs: readonly BufferInput[]): void {
@@ -311,7 +321,7 @@ class BufferWorld {
     const deadlineMs = this.clock.nowMs() + TIMEOUT_MS
     const message = { id, unit, bytes: 1, deadlineMs, idempotent }
     this.messages.set(id, message)
-    this.run([{ type: 'handedOver', message, place: this.#places[Number(unit)]! }])
+    this.run([{ type: 'submitted', message, location: this.#places[Number(unit)]! }])
   }
 
   #placeOf(unit: number): UnitLocation {
@@ -329,7 +339,7 @@ class BufferWorld {
     this.clock.schedule(TRIP_MS, () => {
       if (this.ends.has(id)) return
       if (!isLost && isHere) this.#end(id, 'answered')
-      this.run([{ type: isLost ? 'broken' : isHere ? 'answered' : 'refused', id }])
+      this.run([{ type: isLost ? 'interrupted' : isHere ? 'answered' : 'refused', id }])
     })
   }
 
@@ -358,7 +368,7 @@ describe('under random moves, partitions, stops and starts', () => {
       world.clock.runFor(TIMEOUT_MS + 100)
       expect(world.faults).toEqual([])
       expect([...world.ends.keys()].sort((a, b) => a - b)).toEqual([...world.messages.keys()])
-      expect(late.filter(({ id }) => !['answered', 'broken'].includes(world.ends.get(id)!))).toEqual([])
+      expect(late.filter(({ id }) => !['answered', 'interrupted'].includes(world.ends.get(id)!))).toEqual([])
       for (const [id, times] of world.handled)
         if (times > 1) expect(world.messages.get(id)!.idempotent).toBe(true)
       expect([world.room.size, world.room.nextDeadline()]).toEqual([0, undefined])

@@ -259,21 +259,21 @@ test('a closing node fails all messages, logs the one-way ones, and leaves no ti
 })
 
 describe('the message buffer', () => {
-  const OPEN: UnitLocation = { isOpen: true, uid: uidOf('b'), mark: 1 }
+  const OPEN: UnitLocation = { isAvailable: true, uid: uidOf('b'), mark: 1 }
   function waiting(count: number) {
     const room = new MessageBuffer()
-    const hand = (id: number, given: Partial<UnitMessage> = {}, place: UnitLocation = OPEN) =>
+    const hand = (id: number, given: Partial<UnitMessage> = {}, location: UnitLocation = OPEN) =>
       room.handle(
         [
           {
-            type: 'handedOver',
-            place,
+            type: 'submitted',
+            location,
             message: { id, unit: 'job', bytes: 1, deadlineMs: 60_000, idempotent: false, ...given },
           },
         ],
         0,
       )
-    const submit = (type: 'refused' | 'answered' | 'broken', id: number, nowMs = 0) =>
+    const submit = (type: 'refused' | 'answered' | 'interrupted', id: number, nowMs = 0) =>
       room.handle([{ type, id }], nowMs)
     for (let id = 1; id <= count; id++) hand(id)
     return { room, hand, submit }
@@ -298,7 +298,7 @@ describe('the message buffer', () => {
     const { room, submit } = waiting(3)
     for (const id of [3, 1, 2]) submit('refused', id)
     room.handle([], 100)
-    expect(submit('broken', 1, 100)).toMatchObject([{ type: 'broken' }, { type: 'send', id: 2 }])
+    expect(submit('interrupted', 1, 100)).toMatchObject([{ type: 'interrupted' }, { type: 'send', id: 2 }])
   })
 
   test('keeps its backoff at one location, and learns of a move from a new message', () => {
@@ -314,9 +314,9 @@ describe('the message buffer', () => {
 
   test('names the last obstacle', () => {
     const { room, hand } = waiting(0)
-    hand(1, {}, { ...OPEN, isOpen: false, obstacle: 'stalled' })
-    const place = { ...OPEN, isOpen: false, obstacle: 'successor' } as const
-    expect(room.handle([{ type: 'moved', unit: 'job', place }], 60_000)).toMatchObject([
+    hand(1, {}, { ...OPEN, isAvailable: false, obstacle: 'stalled' })
+    const location = { ...OPEN, isAvailable: false, obstacle: 'successor' } as const
+    expect(room.handle([{ type: 'moved', unit: 'job', location }], 60_000)).toMatchObject([
       { obstacle: 'successor' },
     ])
   })
@@ -324,7 +324,7 @@ describe('the message buffer', () => {
   test('forgets a unit and its backoff with the last message', () => {
     const { room, submit } = waiting(1)
     submit('refused', 1)
-    room.handle([{ type: 'givenUp', id: 1 }], 0)
+    room.handle([{ type: 'canceled', id: 1 }], 0)
     expect([room.size, [...room.units()], room.nextDeadline()]).toEqual([0, [], undefined])
   })
 

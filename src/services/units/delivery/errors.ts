@@ -1,5 +1,5 @@
 /**
- * Builds the errors for undelivered or unanswered messages to units. `verdictOf` also tells `unit-proxy.ts`
+ * Builds the errors for undelivered or unanswered messages to units. `outcomeOf` also tells `unit-proxy.ts`
  * whether a failed attempt may be repeated.
  */
 
@@ -9,6 +9,7 @@ import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { CutOffError, causeIn, UnsentError } from '../../../messaging/failures.js'
 import { InvalidMessageError } from '../../../messaging/invalid-message.js'
 import { UNDELIVERED } from '../../../messaging/remote-error.js'
+import { retryRule } from '../../../messaging/routing/retry-rules.js'
 import { STARTING } from '../lifecycle/errors.js'
 import { type Addressee, textOfAddressee } from '../unit-names.js'
 import { DELIVERY_LIMITS } from './limits.js'
@@ -26,11 +27,11 @@ export interface Hindrance {
   readonly note?: string | undefined
 }
 
-/** Why a message waited. `owner` is the nodeId in the directory, and `why` its last reason for declining. */
+/** Why a message waited. `owner` is the nodeId in the directory, and `lastError` is that of the last attempt. */
 export interface WaitCause extends Hindrance {
-  readonly what: Obstacle
+  readonly obstacle: Obstacle
   readonly owner: string
-  readonly why: string
+  readonly lastError: unknown
   /** Where and why the unit keeps failing, if it does. */
   readonly failure?: string | undefined
 }
@@ -39,13 +40,15 @@ export interface WaitCause extends Hindrance {
 const NOTE_HEAD_LENGTH = 60
 
 export function expired(to: Addressee, waitCause: WaitCause, maybeHandled: boolean): SkeinError {
-  const { failure, why, note } = waitCause
+  const { obstacle, owner, failure, lastError, note } = waitCause
+  // The connection may have been to an earlier owner, and must not hide why the unit fails now.
+  const why = failure !== undefined && lastError instanceof UnsentError ? '' : refusalOf(lastError)
   // A persisted unit that waits for newer state fails to start with the text of that wait.
   const isCause = note !== undefined && failure?.includes(note.slice(0, NOTE_HEAD_LENGTH)) === true
   const wait = isCause ? note : waitCause.wait
   const also = note === undefined || isCause ? '' : `. Also, ${note}`
   if (failure !== undefined && wait === undefined) {
-    const cause = why === '' ? failure : `it fails on ${waitCause.owner}: ${why}`
+    const cause = why === '' ? failure : `it fails on ${owner}: ${why}`
     const text = `${textOfAddressee(to)} did not run before the deadline: ${cause}. The unit is restarted with backoff${also}. The message ${maybeHandled ? 'may have been' : 'was not'} handled`
     return new SkeinError('ERR_SKEIN_REMOTE_ERROR', text, { retryable: true })
   }
@@ -54,30 +57,30 @@ export function expired(to: Addressee, waitCause: WaitCause, maybeHandled: boole
     : ['ERR_SKEIN_UNREACHABLE', 'It was not handled; try again later, or allow more time']
   return new SkeinError(
     code,
-    `${textOfAddressee(to)} was unavailable until the deadline: ${wait ?? OBSTACLE_TEXTS[waitCause.what](waitCause)}${also}. ${rest}`,
+    `${textOfAddressee(to)} was unavailable until the deadline: ${wait ?? OBSTACLE_TEXTS[obstacle](owner, why)}${also}. ${rest}`,
     { retryable: true },
   )
 }
 
 const NO_OWNER_ADVICE = 'check the hosting nodes for unitFailed events'
 
-const OBSTACLE_TEXTS: Readonly<Record<Obstacle, (waitCause: WaitCause) => string>> = {
+const OBSTACLE_TEXTS: Readonly<Record<Obstacle, (owner: string, why: string) => string>> = {
   start: () => `no node has started it yet; ${NO_OWNER_ADVICE}`,
-  starting: ({ owner }) => `on its owner ${owner} ${STARTING}`,
-  unreachable: ({ owner }) => `its owner ${owner} is unreachable, and keeps the unit until it is downed`,
-  stalled: ({ owner }) =>
+  starting: (owner) => `on its owner ${owner} ${STARTING}`,
+  unreachable: (owner) => `its owner ${owner} is unreachable, and keeps the unit until it is downed`,
+  stalled: (owner) =>
     `its owner ${owner} is stalled: the process is alive, but its event loop is blocked or the process is frozen`,
-  successor: ({ owner }) => `its owner ${owner} is gone, and no node has taken over yet; ${NO_OWNER_ADVICE}`,
-  moving: ({ owner }) => `it has moved to ${owner}, and its former owner has not answered earlier messages`,
-  backlog: ({ owner }) => `its owner ${owner} has yet to answer too many earlier messages from this node`,
-  refused: ({ owner, why }) =>
+  successor: (owner) => `its owner ${owner} is gone, and no node has taken over yet; ${NO_OWNER_ADVICE}`,
+  moving: (owner) => `it has moved to ${owner}, and its former owner has not answered earlier messages`,
+  backlog: (owner) => `its owner ${owner} has yet to answer too many earlier messages from this node`,
+  refused: (owner, why) =>
     `its owner ${owner} is declining its messages: ${why || 'the unit is starting or stopping; check that node for unitFailed events'}`,
 }
 
 const TOPIC = JSON.stringify(UNIT_TOPIC)
 
 /** The reason why an attempt was declined, or an empty string. */
-export function refusalOf(error: unknown): string {
+function refusalOf(error: unknown): string {
   if (error instanceof UnsentError)
     return `this node cannot connect to it; ${causeIn(error) ?? 'check the network between the two'}`
   if (!isSkeinError(error) || error.code !== 'ERR_SKEIN_NO_HANDLER') return ''
@@ -86,7 +89,7 @@ export function refusalOf(error: unknown): string {
 }
 
 /** Rewrites a messaging error to name the unit instead of the topic that all units share. */
-export function named(to: Addressee, error: unknown): unknown {
+export function withUnitName(to: Addressee, error: unknown): unknown {
   if (!isSkeinError(error)) return error
   if (error instanceof InvalidMessageError)
     return new InvalidMessageError(
@@ -124,8 +127,8 @@ export function failedStepOf(error: unknown): DeliveryStep | undefined {
 }
 
 /** The error for a message whose connection failed in flight. It keeps the code of `error`. */
-export function broken(to: Addressee, error: unknown): unknown {
-  if (!isSkeinError(error) || failedStepOf(error) !== undefined) return named(to, error)
+export function interrupted(to: Addressee, error: unknown): unknown {
+  if (!isSkeinError(error) || failedStepOf(error) !== undefined) return withUnitName(to, error)
   // The messaging layer's own advice is for a plain request.
   const failure = replaceTopic(to, error.message).replace(
     /\. (It may have been handled|Send to the node again).*/s,
@@ -176,21 +179,27 @@ function fate(maybeHandled: boolean): string {
   return maybeHandled ? 'it may have been handled' : 'it was not sent'
 }
 
+/** Whether the handler may have run in an attempt that was answered with this error. */
+export function isMaybeHandled(error: unknown): boolean {
+  const reported = isSkeinError(error) ? failedStepOf(error) !== 'start' && error.maybeHandled : undefined
+  return reported ?? retryRule(error)?.maybeHandled ?? true
+}
+
 /**
- * Classifies a failed attempt: not handled (`refused`), possibly handled (`broken`), or final (`answered`).
+ * Classifies a failed attempt: not handled (`refused`), possibly handled (`interrupted`), or final (`answered`).
  */
-export function verdictOf(error: unknown): 'refused' | 'broken' | 'answered' {
+export function outcomeOf(error: unknown): 'refused' | 'interrupted' | 'answered' {
   // An owner that other members can reach keeps the unit, so waiting would not help.
   if (!isSkeinError(error) || error instanceof CutOffError) return 'answered'
   if (error instanceof UnsentError) return 'refused'
-  if (failedStepOf(error) === 'ownership') return 'broken'
+  if (failedStepOf(error) === 'ownership') return 'interrupted'
   switch (error.code) {
     case 'ERR_SKEIN_NOT_MEMBER':
     case 'ERR_SKEIN_NO_HANDLER':
       return 'refused'
     case 'ERR_SKEIN_UNREACHABLE':
     case 'ERR_SKEIN_QUARANTINED':
-      return 'broken'
+      return 'interrupted'
     default:
       return 'answered'
   }

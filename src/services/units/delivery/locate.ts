@@ -29,14 +29,17 @@ export function locate(
 ): UnitLocation {
   const mark = record?.version ?? 0
   const owner = ownerOf(record)
-  if (owner === undefined) return { isOpen: false, obstacle: 'start', uid: undefined, mark }
+  if (owner === undefined) return { isAvailable: false, obstacle: 'start', uid: undefined, mark }
   const { uid } = owner
   const { isStarting, tenure } = record!.value as { isStarting?: unknown; tenure?: unknown }
   const at = { uid, mark, ...(Number.isSafeInteger(tenure) && { tenure: tenure as number }) }
   const member = memberByUid(state.members, uid)
-  if (member === undefined || member.status === 'down') return { isOpen: false, obstacle: 'successor', ...at }
-  if (member.reachability !== 'reachable') return { isOpen: false, obstacle: member.reachability, ...at }
-  return isStarting === true ? { isOpen: false, obstacle: 'starting', ...at } : { isOpen: true, ...at }
+  if (member === undefined || member.status === 'down')
+    return { isAvailable: false, obstacle: 'successor', ...at }
+  if (member.reachability !== 'reachable') return { isAvailable: false, obstacle: member.reachability, ...at }
+  return isStarting === true
+    ? { isAvailable: false, obstacle: 'starting', ...at }
+    : { isAvailable: true, ...at }
 }
 
 export function fenceIn(record: DirectoryRecord | undefined): number {

@@ -42,8 +42,8 @@ export type UnitLocation = {
   /** Changes each time the unit returns to this owner. A stored record may have none. */
   readonly tenure?: number
 } & (
-  | { readonly isOpen: true; readonly uid: Uid }
-  | { readonly isOpen: false; readonly obstacle: Obstacle; readonly uid: Uid | undefined }
+  | { readonly isAvailable: true; readonly uid: Uid }
+  | { readonly isAvailable: false; readonly obstacle: Obstacle; readonly uid: Uid | undefined }
 )
 
 export interface UnitMessage {
@@ -59,25 +59,25 @@ export interface UnitMessage {
 
 export type BufferInput =
   /** The caller submits a new message. */
-  | { readonly type: 'handedOver'; readonly message: UnitMessage; readonly place: UnitLocation }
+  | { readonly type: 'submitted'; readonly message: UnitMessage; readonly location: UnitLocation }
   /** A direct message is in flight to `sentTo`. The buffer tracks it from now on. */
   | {
       readonly type: 'adopted'
       readonly message: UnitMessage
       readonly sentTo: UnitLocation
-      readonly place: UnitLocation
+      readonly location: UnitLocation
     }
   /** The location of a unit with buffered messages may have changed. */
-  | { readonly type: 'moved'; readonly unit: string; readonly place: UnitLocation }
+  | { readonly type: 'moved'; readonly unit: string; readonly location: UnitLocation }
   /** A former owner is unreachable, stalled or down, so its responses are not worth waiting for. */
-  | { readonly type: 'silent'; readonly uid: Uid }
+  | { readonly type: 'formerOwnerLost'; readonly uid: Uid }
   /** The receiver declined the message without handling it. */
   | { readonly type: 'refused'; readonly id: number }
   /** The connection failed, and the message may have been handled. */
-  | { readonly type: 'broken'; readonly id: number }
+  | { readonly type: 'interrupted'; readonly id: number }
   /** The message got a response or a final error. */
   | { readonly type: 'answered'; readonly id: number }
-  | { readonly type: 'givenUp'; readonly id: number }
+  | { readonly type: 'canceled'; readonly id: number }
 
 export type BufferEffect =
   | {
@@ -87,14 +87,14 @@ export type BufferEffect =
       readonly tenure: number | undefined
       readonly timeoutMs: number
     }
-  /** The attempt at a former owner no longer counts. The message is then resent, or is `broken`. */
+  /** The attempt at a former owner no longer counts. The message is then resent, or is `interrupted`. */
   | { readonly type: 'abandoned'; readonly id: number }
   /** The buffer is full. `of` says whether for this recipient or for all. */
   | { readonly type: 'full'; readonly id: number; readonly of: 'unit' | 'all' }
   /** The deadline passed while the message was queued. */
   | { readonly type: 'expired'; readonly id: number; readonly obstacle: Obstacle }
   /** The message may have been handled, and must not be resent. */
-  | { readonly type: 'broken'; readonly id: number }
+  | { readonly type: 'interrupted'; readonly id: number }
 
 interface BufferedMessage {
   readonly message: UnitMessage
@@ -110,7 +110,7 @@ interface BufferedMessage {
 interface Queue extends HeldLoad {
   readonly unit: string
   readonly entity: string | undefined
-  place: UnitLocation
+  location: UnitLocation
   /** Rises with each change of location. */
   locationVersion: number
   readonly waiting: BufferedMessage[]
@@ -136,7 +136,7 @@ export class MessageBuffer {
   readonly #inFlight = new Map<Uid, number>()
   readonly #atFormerOwners = new Set<BufferedMessage>()
   /** The number of queues whose owner is not available. */
-  #closedQueues = 0
+  #unavailableQueues = 0
   readonly #deadlines = new DeadlineHeap()
   readonly #ofUnits: HeldLoad = { messages: 0, bytes: 0 }
   readonly #ofEntities: HeldLoad = { messages: 0, bytes: 0 }
@@ -168,7 +168,7 @@ export class MessageBuffer {
 
   /** Some messages are queued, or in flight to an owner that may be replaced. */
   get awaitsOwner(): boolean {
-    return this.#deadlines.size > 0 || this.#closedQueues > 0
+    return this.#deadlines.size > 0 || this.#unavailableQueues > 0
   }
 
   /** The former owners that still have messages in flight. */
@@ -184,11 +184,11 @@ export class MessageBuffer {
    * Whether the buffer would send this message at once, even if it also held the `direct` messages. The caller may
    * then send it directly. The buffer must adopt all direct messages before it takes a new message or a failure.
    */
-  allowsDirect({ unit, entity, bytes }: UnitMessage, place: UnitLocation, direct: HeldLoad): boolean {
+  allowsDirect({ unit, entity, bytes }: UnitMessage, location: UnitLocation, direct: HeldLoad): boolean {
     // With fewer messages in total, no limit of a recipient or an owner is reached.
     const { unitMessagesMax, heldMessagesMax } = DELIVERY_LIMITS
     const messagesMax = Math.min(unitMessagesMax, heldMessagesMax, UNIT_LIMITS.ownerMessagesMax / 2)
-    if (!place.isOpen || this.#held.size + direct.messages >= messagesMax) return false
+    if (!location.isAvailable || this.#held.size + direct.messages >= messagesMax) return false
     const heldBytes = this.#ofUnits.bytes + this.#ofEntities.bytes + direct.bytes
     if (heldBytes + bytes > DELIVERY_LIMITS.unitBytesMax) return false
     const queue = this.#held.size === 0 ? undefined : this.#queues.get(unit)?.get(entity)
@@ -197,18 +197,19 @@ export class MessageBuffer {
       (queue.waiting.length === 0 &&
         queue.atFormerOwners === 0 &&
         !isSet(queue.due) &&
-        sameLocation(queue.place, place))
+        sameLocation(queue.location, location))
     )
   }
 
   #applyInput(input: BufferInput): void {
-    if (input.type === 'adopted') return this.#adopt(input.message, input.sentTo, input.place)
-    if (input.type === 'handedOver') return this.#accept(input.message, input.place)
+    if (input.type === 'adopted') return this.#adopt(input.message, input.sentTo, input.location)
+    if (input.type === 'submitted') return this.#accept(input.message, input.location)
     if (input.type === 'moved') {
-      for (const queue of [...(this.#queues.get(input.unit)?.values() ?? [])]) this.#move(queue, input.place)
+      for (const queue of [...(this.#queues.get(input.unit)?.values() ?? [])])
+        this.#move(queue, input.location)
       return
     }
-    if (input.type === 'silent') {
+    if (input.type === 'formerOwnerLost') {
       for (const held of [...this.#atFormerOwners]) if (held.sentTo?.uid === input.uid) this.#abandon(held)
       return
     }
@@ -219,18 +220,18 @@ export class MessageBuffer {
     switch (input.type) {
       case 'refused':
         return this.#requeue(queue, held)
-      case 'broken':
+      case 'interrupted':
         if (idempotent) return this.#requeue(queue, held)
-        this.#effects.push({ type: 'broken', id: input.id })
+        this.#effects.push({ type: 'interrupted', id: input.id })
         return this.#remove(queue, held, false)
       case 'answered':
         return this.#remove(queue, held, true)
-      case 'givenUp':
+      case 'canceled':
         return this.#remove(queue, held, false)
     }
   }
 
-  #accept(message: UnitMessage, place: UnitLocation): void {
+  #accept(message: UnitMessage, location: UnitLocation): void {
     const known = this.#queues.get(message.unit)?.get(message.entity)
     const isEntity = message.entity !== undefined
     const all = isEntity ? this.#ofEntities : this.#ofUnits
@@ -239,20 +240,20 @@ export class MessageBuffer {
       this.#effects.push({ type: 'full', id: message.id, of: full })
       return
     }
-    const queue = known ?? this.#createQueue(message, place)
+    const queue = known ?? this.#createQueue(message, location)
     const held = this.#hold(queue, message)
-    this.#move(queue, place)
+    this.#move(queue, location)
     if (queue.waiting.length === 0 && this.#maySend(queue)) return this.#send(queue, held)
     this.#enqueue(queue, held)
   }
 
-  #adopt(message: UnitMessage, sentTo: UnitLocation, place: UnitLocation): void {
-    const queue = this.#queues.get(message.unit)?.get(message.entity) ?? this.#createQueue(message, place)
+  #adopt(message: UnitMessage, sentTo: UnitLocation, location: UnitLocation): void {
+    const queue = this.#queues.get(message.unit)?.get(message.entity) ?? this.#createQueue(message, location)
     const held = this.#hold(queue, message)
     this.#setInFlight(queue, held, sentTo)
     this.#checkOwner(queue, held)
     // The message went to an earlier location, so its refusal must not add backoff at the current one.
-    if (!sameLocation(queue.place, sentTo)) held.locationVersion -= 1
+    if (!sameLocation(queue.location, sentTo)) held.locationVersion -= 1
   }
 
   #hold(queue: Queue, message: UnitMessage): BufferedMessage {
@@ -265,11 +266,11 @@ export class MessageBuffer {
     return held
   }
 
-  #createQueue({ unit, entity }: UnitMessage, place: UnitLocation): Queue {
+  #createQueue({ unit, entity }: UnitMessage, location: UnitLocation): Queue {
     const queue: Queue = {
       unit,
       entity,
-      place,
+      location,
       locationVersion: 0,
       waiting: [],
       messages: 0,
@@ -282,14 +283,14 @@ export class MessageBuffer {
     }
     const queues = this.#queues.get(unit) ?? new Map<string | undefined, Queue>()
     this.#queues.set(unit, queues.set(entity, queue))
-    if (!place.isOpen) this.#closedQueues += 1
+    if (!location.isAvailable) this.#unavailableQueues += 1
     return queue
   }
 
-  #move(queue: Queue, place: UnitLocation): void {
-    if (sameLocation(queue.place, place)) return
-    this.#closedQueues += Number(queue.place.isOpen) - Number(place.isOpen)
-    queue.place = place
+  #move(queue: Queue, location: UnitLocation): void {
+    if (sameLocation(queue.location, location)) return
+    this.#unavailableQueues += Number(queue.location.isAvailable) - Number(location.isAvailable)
+    queue.location = location
     queue.locationVersion += 1
     for (const held of queue.inFlight) this.#checkOwner(queue, held)
     this.#endBackoff(queue)
@@ -297,7 +298,7 @@ export class MessageBuffer {
 
   /** After a handover, the former owner's last responses and refusals may still be on their way. */
   #checkOwner(queue: Queue, held: BufferedMessage): void {
-    const { uid, tenure } = queue.place
+    const { uid, tenure } = queue.location
     if (uid === undefined) return
     if (uid === held.sentTo?.uid && tenure === held.sentTo.tenure) return this.#clearFormerOwner(queue, held)
     if (this.#atFormerOwners.has(held)) return
@@ -314,7 +315,7 @@ export class MessageBuffer {
 
   #abandon({ message: { id } }: BufferedMessage): void {
     this.#effects.push({ type: 'abandoned', id })
-    this.#applyInput({ type: 'broken', id })
+    this.#applyInput({ type: 'interrupted', id })
   }
 
   /** Requeues a message in its original position. Only a refusal from the current location adds backoff. */
@@ -349,9 +350,9 @@ export class MessageBuffer {
     this.#deadlines.set(held.deadline, atMs)
   }
 
-  #setInFlight(queue: Queue, held: BufferedMessage, place: UnitLocation): void {
-    const uid = place.uid!
-    held.sentTo = place
+  #setInFlight(queue: Queue, held: BufferedMessage, location: UnitLocation): void {
+    const uid = location.uid!
+    held.sentTo = location
     held.locationVersion = queue.locationVersion
     queue.inFlight.add(held)
     this.#inFlight.set(uid, (this.#inFlight.get(uid) ?? 0) + 1)
@@ -400,7 +401,7 @@ export class MessageBuffer {
     this.#clear(queue.due)
     const queues = this.#queues.get(queue.unit)!
     queues.delete(queue.entity)
-    if (!queue.place.isOpen) this.#closedQueues -= 1
+    if (!queue.location.isAvailable) this.#unavailableQueues -= 1
     if (queues.size === 0) this.#queues.delete(queue.unit)
   }
 
@@ -430,19 +431,19 @@ export class MessageBuffer {
    * Whether the queue may send now. An owner accepts a limited number of requests from each member, so a
    * queue leaves as many slots free as it uses. Liveness: it may always use `ownerShareMin`.
    */
-  #maySend({ place, due, inFlight, atFormerOwners }: Queue): boolean {
-    if (!place.isOpen || isSet(due) || atFormerOwners > 0) return false
+  #maySend({ location, due, inFlight, atFormerOwners }: Queue): boolean {
+    if (!location.isAvailable || isSet(due) || atFormerOwners > 0) return false
     const { ownerMessagesMax, ownerShareMin } = UNIT_LIMITS
-    return inFlight.size < Math.max(ownerShareMin, ownerMessagesMax - (this.#inFlight.get(place.uid) ?? 0))
+    return inFlight.size < Math.max(ownerShareMin, ownerMessagesMax - (this.#inFlight.get(location.uid) ?? 0))
   }
 
   #send(queue: Queue, held: BufferedMessage): void {
     const { id, deadlineMs } = held.message
-    const uid = queue.place.uid!
+    const uid = queue.location.uid!
     this.#clear(held.deadline)
-    this.#setInFlight(queue, held, queue.place)
+    this.#setInFlight(queue, held, queue.location)
     const timeoutMs = Math.max(1, deadlineMs - this.#nowMs)
-    this.#effects.push({ type: 'send', id, uid, tenure: queue.place.tenure, timeoutMs })
+    this.#effects.push({ type: 'send', id, uid, tenure: queue.location.tenure, timeoutMs })
   }
 
   /** Flushes the queue if the trial message was not refused. After a backoff, sends the next trial. */
@@ -456,8 +457,8 @@ export class MessageBuffer {
   }
 }
 
-function obstacleOf({ place, atFormerOwners, refusals }: Queue): Obstacle {
-  if (!place.isOpen) return place.obstacle
+function obstacleOf({ location, atFormerOwners, refusals }: Queue): Obstacle {
+  if (!location.isAvailable) return location.obstacle
   if (atFormerOwners > 0) return 'moving'
   return refusals > 0 ? 'refused' : 'backlog'
 }
@@ -467,6 +468,6 @@ function isSet(deadline: Deadline | undefined): boolean {
 }
 
 function sameLocation(a: UnitLocation, b: UnitLocation): boolean {
-  if (a.uid !== b.uid || a.mark !== b.mark || a.isOpen !== b.isOpen) return false
-  return a.isOpen || b.isOpen || a.obstacle === b.obstacle
+  if (a.uid !== b.uid || a.mark !== b.mark || a.isAvailable !== b.isAvailable) return false
+  return a.isAvailable || b.isAvailable || a.obstacle === b.obstacle
 }

@@ -5,13 +5,14 @@
 
 import type { AsyncResource } from 'node:async_hooks'
 import type { Uid } from '../../../base/address.js'
-import type { Payload } from '../../../messaging/bytes.js'
+import { type Linked, LinkedList } from '../../../base/platform/linked-list.js'
+import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import type { MessageHeaders } from '../../../messaging/headers.js'
-import { type Addressee, addressOf } from '../unit-names.js'
-import type { Listed } from './direct-messages.js'
+import { type Addressee, addressOf, textOfAddressee } from '../unit-names.js'
+import type { HeldLoad } from './buffer-limits.js'
 import type { UnitLocation, UnitMessage } from './message-buffer.js'
-import { encodeName, join } from './protocol.js'
+import { encodeName, encodeType, join } from './protocol.js'
 import type { Route } from './route.js'
 
 /** A unit or entity, with the encoded prefix of its messages. */
@@ -34,28 +35,37 @@ export class Recipient implements Addressee {
     }
     return this.#head
   }
+
+  /** Prefixes a payload with its recipient and type. The result does not refer to the caller's memory. */
+  frameOf(type: MessageType | undefined, payload: unknown): Payload {
+    if (type !== undefined) return join(join(this.head, encodeType(type)), payload as Payload)
+    // Speed: a valid payload does not build the text for the error below.
+    if (typeof payload === 'string') return join(this.head, Buffer.from(payload))
+    const bytes = isBytes(payload) ? payload : bytesOfText(payload, `the message to ${textOfAddressee(this)}`)
+    return join(this.head, bytes)
+  }
 }
 
-export class PendingMessage implements UnitMessage, Listed<PendingMessage> {
+export class PendingMessage implements UnitMessage, Linked<PendingMessage> {
   readonly unit: string
   readonly entity: string | undefined
   /** `prepare` sets the fields from here to `signal`. */
   id!: number
   /** The unit's location when the message was accepted. */
-  place!: UnitLocation
+  location!: UnitLocation
   frame!: Payload
   bytes!: number
   deadlineMs!: number
   idempotent!: boolean
   headers: MessageHeaders | undefined
   signal: AbortSignal | undefined
-  giveUp: (() => void) | undefined
+  onAbort: (() => void) | undefined
   /** The receiver of the last attempt. */
   sentTo: Uid | undefined
   /** Rises when an attempt is abandoned, so that its outcome is ignored. */
   attempt = 0
   /** The caller's async context, captured if the message is buffered, so that interceptors see its trace. */
-  scope: AsyncResource | undefined
+  asyncContext: AsyncResource | undefined
   /** The error of the last attempt. */
   lastError: unknown
   /** True once the message is sent, unless every attempt was declined. */
@@ -77,14 +87,14 @@ export class PendingMessage implements UnitMessage, Listed<PendingMessage> {
   /** Adds what is known once the call has passed its checks. */
   prepare(
     id: number,
-    place: UnitLocation,
+    location: UnitLocation,
     frame: Payload,
     bytes: number,
     deadlineMs: number,
     options: Pick<PendingMessage, 'idempotent' | 'headers' | 'signal'>,
   ): void {
     this.id = id
-    this.place = place
+    this.location = location
     this.frame = frame
     this.bytes = bytes
     this.deadlineMs = deadlineMs
@@ -95,11 +105,30 @@ export class PendingMessage implements UnitMessage, Listed<PendingMessage> {
 
   /** The frame, addressed to this tenure of the owner. */
   frameFor(tenure: number | undefined): Payload {
-    const { frame, place, unit } = this
-    if (tenure === place.tenure) return frame
-    const head = encodeName(addressOf(unit, place.tenure))
+    const { frame, location, unit } = this
+    if (tenure === location.tenure) return frame
+    const head = encodeName(addressOf(unit, location.tenure))
     const rest =
       typeof frame === 'string' ? frame.slice(head.length) : frame.subarray(Buffer.byteLength(head))
     return join(encodeName(addressOf(unit, tenure)), rest)
+  }
+}
+
+/** The messages in flight that have bypassed `MessageBuffer`. Their totals count against its limits. */
+export class DirectMessages extends LinkedList<PendingMessage> implements HeldLoad {
+  messages = 0
+  bytes = 0
+
+  override add(message: PendingMessage): void {
+    super.add(message)
+    this.messages += 1
+    this.bytes += message.bytes
+  }
+
+  override delete(message: PendingMessage): boolean {
+    if (!super.delete(message)) return false
+    this.messages -= 1
+    this.bytes -= message.bytes
+    return true
   }
 }

@@ -14,7 +14,7 @@ export class Route {
   readonly #key: string
   #record: DirectoryRecord | undefined
   #members: ClusterState['members'] | undefined
-  #place: UnitLocation | undefined
+  #location: UnitLocation | undefined
 
   constructor(private readonly unit: string) {
     this.head = encodeName(unit)
@@ -24,12 +24,12 @@ export class Route {
   /** Records and member lists are immutable, so the location holds while both are the same objects. */
   locate(directory: Pick<Directory, 'get'>, { members }: Pick<ClusterState, 'members'>): UnitLocation {
     const record = directory.get(this.#key)
-    if (this.#place === undefined || record !== this.#record || members !== this.#members) {
+    if (this.#location === undefined || record !== this.#record || members !== this.#members) {
       this.#record = record
       this.#members = members
-      this.#place = locate(record, { members })
-      this.head = encodeName(addressOf(this.unit, this.#place.tenure))
+      this.#location = locate(record, { members })
+      this.head = encodeName(addressOf(this.unit, this.#location.tenure))
     }
-    return this.#place
+    return this.#location
   }
 }

@@ -1,174 +1,53 @@
 /**
- * Sends messages to units on any node, for members and clients. It performs the I/O that `MessageBuffer`
- * decides on. As an optimisation, a message that need not wait is sent *direct*, bypassing the buffer. The
- * buffer adopts all direct messages once a message must wait or be retried, or an owner may have changed.
+ * Delivers this node's messages to *units*: singletons, and the shards that contain entities. A unit runs on one member,
+ * its *owner*, which a replicated `directory` names. Like Akka's singleton proxy, this file buffers messages while the
+ * owner is unavailable, and follows the unit when it moves. Every message travels as a request, even a one-way message,
+ * so that the owner can refuse it. A message is in one of three states:
+ *
+ * 1. *Direct*: it was sent at once to an available owner, and is in `#direct`. This usual case skips the buffer.
+ * 2. *Buffered*: it is in `#buffered`, and waits or is in flight. `MessageBuffer`, a state machine without I/O, decides
+ *    when to send, resend or fail it. This file gives it inputs, and performs its effects.
+ * 3. *Settled*: it has a response or an error, and is in neither collection.
+ *
+ * The buffer keeps the messages of each recipient in order. So it adopts all direct messages as soon as one message
+ * must wait or be resent, or an owner may have changed. It resends a message that may have been handled only if that
+ * message is idempotent.
  */
 
 import { AsyncResource } from 'node:async_hooks'
 import type { Uid } from '../../../base/address.js'
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
-import { flag, text } from '../../../base/options/checks.js'
-import { namesOf, Reader } from '../../../base/options/reader.js'
+import { text } from '../../../base/options/checks.js'
 import { forgetAbort, whenAborted } from '../../../base/options/signals.js'
 import { contextNeutral } from '../../../base/platform/async-context.js'
 import { OneTimer } from '../../../base/time/clock.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { ClusterState } from '../../../membership/model/model.js'
-import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
-import { checkCallValues, type InternalRequestOptions, IS_ONE_WAY } from '../../../messaging/call-options.js'
-import {
-  type AnyMessageType,
-  type Fixed,
-  type MessageType,
-  readAnswer,
-  type Sendable,
-  typeOf,
-} from '../../../messaging/codecs/message-type.js'
-import { payloadOf } from '../../../messaging/codecs/shape.js'
+import { isBytes, type Payload } from '../../../messaging/bytes.js'
+import { type InternalRequestOptions, IS_ONE_WAY } from '../../../messaging/call-options.js'
+import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { lossLogger } from '../../../messaging/dead-letter-warnings.js'
-import { about, UnsentError } from '../../../messaging/failures.js'
-import { checkHeaders, type MessageHeaders, stringifyHeaders } from '../../../messaging/headers.js'
+import { about } from '../../../messaging/failures.js'
+import { stringifyHeaders } from '../../../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../../../messaging/limits.js'
-import type { DeadLetter, ParentContext, Sender } from '../../../messaging/messaging.js'
-import { CALL_TRACERS } from '../../../messaging/metering/outgoing-call.js'
-import { resolveCall } from '../../../messaging/requests/parent.js'
-import { retryRule } from '../../../messaging/routing/retry-rules.js'
-import { holdingTurn, requestingTurn, runningTurn, TURNS } from '../../../messaging/turns/running-turn.js'
+import type { DeadLetter, Sender } from '../../../messaging/messaging.js'
 import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
-import { requestInTurn, sendInTurn } from '../turns/unit-calls.js'
-import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
+import { type Addressee, pathOf, topicOf } from '../unit-names.js'
 import { measuredType, unitLabel } from './call-labels.js'
-import { DirectMessages } from './direct-messages.js'
-import {
-  aborted,
-  broken,
-  bufferFull,
-  closed,
-  expired,
-  failedStepOf,
-  type Hindrance,
-  named,
-  ownerChanged,
-  refusalOf,
-  verdictOf,
-} from './errors.js'
+import * as errors from './errors.js'
 import { failureOf } from './failures.js'
 import { DELIVERY_LIMITS } from './limits.js'
 import { locate, ownerOf, UNIT_PREFIX } from './locate.js'
-import { type BufferEffect, type BufferInput, MessageBuffer } from './message-buffer.js'
-import { PendingMessage, Recipient } from './pending-message.js'
-import { encodeType, join, UNIT_TOPIC, undelivered } from './protocol.js'
+import { type BufferEffect, type BufferInput, MessageBuffer, type Obstacle } from './message-buffer.js'
+import { DirectMessages, PendingMessage, Recipient } from './pending-message.js'
+import { UNIT_TOPIC, undelivered } from './protocol.js'
 import { Route } from './route.js'
+import { createUnit, readOptions, type Unit, type UnitRequestOptions, type UnitSendOptions } from './unit.js'
 
-export interface UnitSendOptions {
-  /** The time until the response, including buffering, in milliseconds. Default: 60,000. */
-  readonly timeoutMs?: number | undefined
-  /** Allows a resend after a failure in which the message may have been handled. Default: false. */
-  readonly idempotent?: boolean | undefined
-  /** String headers for `context.headers` and interceptors, at most 8 KiB. */
-  readonly headers?: MessageHeaders | undefined
-}
-
-export interface UnitRequestOptions extends UnitSendOptions {
-  /** Cancels the request with `ERR_SKEIN_ABORTED`. */
-  readonly signal?: AbortSignal | undefined
-  /** The context of the handler that makes this request. The request inherits its deadline and its cancellation. */
-  readonly parent?: ParentContext | undefined
-}
-
-/**
- * A proxy for a named unit. It buffers messages while the unit is unavailable, and follows it when it moves.
- */
-export interface Unit {
-  readonly name: string
-  /**
-   * Sends a typed request to a unit that uses `dispatch`, and resolves with the decoded response. Rejects
-   * like the overload for bytes, or with `ERR_SKEIN_INVALID_MESSAGE`.
-   */
-  request<Given, Out>(
-    type: Sendable<Given, Out>,
-    value: Fixed<Given>,
-    options?: UnitRequestOptions,
-  ): Promise<Out>
-  /** Sends a typed request whose input is `void`. */
-  request<Out>(type: Sendable<void, Out>): Promise<Out>
-  /**
-   * Sends a request and resolves with the response. `error.maybeHandled` says whether a failed request may
-   * have been handled. Rejects with:
-   * - `ERR_SKEIN_OUTBOX_FULL` at once, if the buffer is full;
-   * - `_UNREACHABLE` at the deadline if it was not handled, or `_TIMEOUT` if it may have been;
-   * - `_UNREACHABLE` or `_QUARANTINED` if the connection or owner fails in flight, unless it is `idempotent`;
-   * - `_REMOTE_ERROR` if the handler throws, or the owner cannot start the recipient or save its state;
-   * - `_BUSY`, `_FRAME_TOO_LARGE`, `_ABORTED` or `_CLOSED`.
-   */
-  request(bytes: Payload, options?: UnitRequestOptions): Promise<Uint8Array>
-  /**
-   * Sends a typed one-way message. Throws like the overload for bytes. An invalid one becomes a dead letter.
-   */
-  send<Given>(type: Sendable<Given>, value: Fixed<Given>, options?: UnitSendOptions): void
-  /** Sends a typed one-way message whose input is `void`. */
-  send(type: Sendable<void>): void
-  /**
-   * Sends a one-way message. A `deadLetter` event reports a failed delivery. Throws `ERR_SKEIN_OUTBOX_FULL`
-   * or `_CLOSED` if the message is not accepted.
-   */
-  send(bytes: Payload, options?: UnitSendOptions): void
-}
-
-const unitName = text(DELIVERY_LIMITS.nameBytesMax)
-
-const SEND_OPTIONS = { timeoutMs: true, idempotent: true, headers: true } as const
-const SEND_NAMES = namesOf<UnitSendOptions>(SEND_OPTIONS)
-const REQUEST_NAMES = namesOf<UnitRequestOptions>({ ...SEND_OPTIONS, signal: true, parent: true })
-
-const NO_OPTIONS: UnitRequestOptions = {}
-const DEFAULTS = {
-  timeoutMs: DELIVERY_LIMITS.unitTimeoutMs,
-  idempotent: false,
-  signal: undefined,
-  headers: undefined,
-}
-
-/** A one-way message outlives its sender's handler, so it inherits nothing. */
-function readOptions(
-  options: UnitRequestOptions,
-  type: MessageType | undefined,
-  to: Addressee,
-  isOneWay: boolean,
-) {
-  if (options === NO_OPTIONS && type?.timeoutMs === undefined && type?.idempotent === undefined)
-    return DEFAULTS
-  const reader = new Reader(options, '', isOneWay ? SEND_NAMES : REQUEST_NAMES)
-  checkCallValues(options)
-  const { timeoutMs, signal } = resolveCall(options, type ?? topicOf(to))
-  return {
-    timeoutMs: timeoutMs ?? DELIVERY_LIMITS.unitTimeoutMs,
-    idempotent: reader.optional('idempotent', flag, type?.idempotent ?? false),
-    signal: isOneWay ? undefined : (signal ?? undefined),
-    // Copy the headers, because they may be sent later.
-    headers: reader.optional('headers', (given) => ({ ...checkHeaders(given) }), undefined),
-  }
-}
-
-/** Selects the overload. Any other value is validated as a payload. */
-function isType(first: unknown): first is AnyMessageType {
-  return typeof first === 'object' && first !== null && 'topic' in first
-}
-
-/** The frame does not refer to the caller's memory, so it can be sent later. */
-function frameOf(to: Recipient, type: MessageType | undefined, payload: unknown): Payload {
-  if (type !== undefined) return join(join(to.head, encodeType(type)), payload as Payload)
-  // Speed: a valid payload does not build the text for the error below.
-  if (typeof payload === 'string') return join(to.head, Buffer.from(payload))
-  return join(
-    to.head,
-    isBytes(payload) ? payload : bytesOfText(payload, `the message to ${textOfAddressee(to)}`),
-  )
-}
-
-const SCOPE = 'skein.unit'
+const checkName = text(DELIVERY_LIMITS.nameBytesMax)
+const ASYNC_TYPE = 'skein.unit'
 
 /** Events that can change whether an owner is available. */
 const AVAILABILITY_EVENTS = [
@@ -200,6 +79,7 @@ export interface ProxyRuntime extends Pick<ServiceRuntime, 'clock' | 'logger' | 
   publish(letter: DeadLetter): void
 }
 
+/** The record of a unit has the key `UNIT_PREFIX` + its name. */
 export interface OwnerDirectory extends Pick<Directory, 'get' | 'onChange'> {
   /** Called while messages wait for the owner of their unit. The local records may be out of date. */
   lookUp?(keys: AwaitedKeys): void
@@ -208,21 +88,23 @@ export interface OwnerDirectory extends Pick<Directory, 'get' | 'onChange'> {
 export class UnitMessages {
   readonly #runtime: ProxyRuntime
   readonly #directory: OwnerDirectory
+  readonly #direct = new DirectMessages()
+  /** By id. */
+  readonly #buffered = new Map<number, PendingMessage>()
+  readonly #buffer = new MessageBuffer()
+  /** Fires at the buffer's next deadline or retry. */
+  readonly #timer: OneTimer
   /** One-way messages that are not settled yet. A leaving node waits for them. */
   #unsettledSends = 0
   #onSendsSettled: (() => void) | undefined
-  readonly #buffer = new MessageBuffer()
-  readonly #timer: OneTimer
-  /** The messages that the buffer knows, by id. */
-  readonly #pending = new Map<number, PendingMessage>()
-  readonly #direct = new DirectMessages<PendingMessage>()
   #lastId = 0
   #isClosed = false
 
   constructor(
     runtime: ProxyRuntime,
     directory: OwnerDirectory,
-    private readonly hindrance?: () => Hindrance,
+    /** Says what delays or prevents units in general, such as a missing quorum. */
+    private readonly hindrance?: () => errors.Hindrance,
     /** A message has waited for this unit until its deadline. */
     private readonly onExpired?: (unit: string) => void,
   ) {
@@ -234,92 +116,59 @@ export class UnitMessages {
         if (key.startsWith(UNIT_PREFIX)) this.#refreshLocations([key.slice(UNIT_PREFIX.length)])
       }),
     )
-    const moveAll = () => this.#refreshLocations([...this.#buffer.units()])
-    for (const type of AVAILABILITY_EVENTS) runtime.cluster.on(type, moveAll)
+    const refreshAll = () => this.#refreshLocations([...this.#buffer.units()])
+    for (const type of AVAILABILITY_EVENTS) runtime.cluster.on(type, refreshAll)
     // Use the event: the `closed` promise waits for units, which may be waiting for a response.
-    runtime.cluster.on('closed', () => this.#end())
+    runtime.cluster.on('closed', () => this.#close())
     runtime.shutdown?.add('finishLocalWork', () => this.#sendsSettled())
   }
 
-  /** Some messages are buffered here, or in flight to an owner that may be replaced. */
-  get hasWaiting(): boolean {
-    return !this.#isClosed && this.#buffer.awaitsOwner
-  }
-
-  /** D4: fails the messages that wait for an owner, with the error that later ones get. */
-  refuseWaiting(why: string): void {
-    for (const pending of [...this.#pending.values()]) {
-      if (this.#locationOf(pending.to.unit).isOpen) continue
-      this.#fail(pending, () => new SkeinError('ERR_SKEIN_INVALID_OPTION', why))
-      this.#stepBuffer([{ type: 'givenUp', id: pending.id }])
-    }
-  }
-
-  #sendsSettled(): Promise<void> {
-    return new Promise((resolve) => {
-      if (this.#unsettledSends === 0) resolve()
-      else this.#onSendsSettled = resolve
-    })
-  }
-
+  /** Returns the application's handle of a unit. Its methods call `submit` and `send`. */
   unit(name: string): Unit {
-    unitName(name, 'name')
-    const route = new Route(name)
-    return this.#createProxy(name, new Recipient(name, undefined, route))
+    checkName(name, 'name')
+    return createUnit(new Recipient(name, undefined, new Route(name)), this, this.#runtime.meter)
   }
 
-  /** Returns a function that creates the proxies for the entities of a shard. */
+  /** Returns a function that creates the handles of a shard's entities. They share a `Route`, which caches its location. */
   shard(unit: string): (id: string) => Unit {
     const route = new Route(unit)
-    return (id) => this.#createProxy(id, new Recipient(unit, id, route))
+    return (id) => createUnit(new Recipient(unit, id, route), this, this.#runtime.meter)
   }
 
-  #createProxy(name: string, to: Recipient): Unit {
-    const request = (first: unknown, second?: unknown, options?: UnitRequestOptions) => {
-      const { meter } = this.#runtime
-      const isMeasured = meter !== undefined && (meter.isOn || CALL_TRACERS.size > 0)
-      const type = isMeasured ? measuredType(to, isType(first) ? first.topic : undefined) : undefined
-      if (type === undefined) return this.#request(to, first, second, options)
-      return meter!.request(type, this.#request.bind(this, to, first, second, options), unitLabel(to.unit))
+  // ---- new messages
+
+  /** Sends or buffers a message, or throws. Its `resolve` or `reject` gets the outcome. */
+  submit(message: PendingMessage, payload: unknown, given?: UnitRequestOptions): void {
+    const { to, type, isOneWay } = message
+    try {
+      const { clock, cluster } = this.#runtime
+      const location = to.route.locate(this.#directory, cluster.state)
+      const frame = to.frameOf(type, payload)
+      const options = readOptions(given, type, to, isOneWay)
+      const { timeoutMs, signal, headers } = options
+      const headersJson = headers && stringifyHeaders(headers)
+      if (this.#isClosed) throw errors.closed(to, false)
+      if (signal?.aborted === true) throw errors.aborted(to, false)
+      const bytes =
+        Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
+      // The cluster may refuse to run any unit. While it first starts, it may extend the timeout instead.
+      const hindrance = location.isAvailable ? undefined : this.hindrance?.()
+      if (hindrance?.refusal !== undefined)
+        throw new SkeinError('ERR_SKEIN_INVALID_OPTION', hindrance.refusal)
+      const deadlineMs = clock.nowMs() + timeoutMs + (hindrance?.extraMs ?? 0)
+      message.prepare(++this.#lastId, location, frame, bytes, deadlineMs, options)
+      // A change of owner can resend an idempotent message at any time.
+      if (message.idempotent) message.asyncContext = new AsyncResource(ASYNC_TYPE)
+      if (signal !== undefined) this.#watchSignal(message)
+      this.#sendOrBuffer(message, timeoutMs)
+    } catch (error) {
+      // `about` adds the peer, the topic and `maybeHandled` to an error.
+      throw about(error, undefined, type?.topic ?? topicOf(to), false)
     }
-    const send = (first: unknown, second?: unknown, options?: UnitSendOptions): void => {
-      const turn = TURNS.count > 0 ? holdingTurn() : undefined
-      if (turn !== undefined) {
-        const given = (isType(first) ? options : second) as UnitSendOptions | undefined
-        readOptions(given ?? NO_OPTIONS, undefined, to, true)
-        return sendInTurn(turn, to, send, isType(first), first, second, options)
-      }
-      if (!isType(first)) return this.#send(to, undefined, first, second as UnitSendOptions | undefined)
-      const type = typeOf(first)
-      this.#send(to, type, payloadOf(type.input, second), options)
-    }
-    return { name, request: request as Unit['request'], send }
   }
 
-  /** After bytes instead of a message type, `value` has the options. */
-  #request(to: Recipient, given: unknown, value: unknown, options?: UnitRequestOptions): Promise<unknown> {
-    const turn = TURNS.count > 0 ? requestingTurn() : undefined
-    if (turn !== undefined)
-      return requestInTurn(turn, to, this.#request.bind(this, to), isType(given), given, value, options)
-    return new Promise((resolve, reject) => {
-      if (!isType(given)) {
-        const pending = new PendingMessage(to, undefined, resolve, reject, false)
-        return this.#submit(pending, given, value as UnitRequestOptions | undefined)
-      }
-      const type = typeOf(given)
-      const decode = (answer: Uint8Array) => {
-        try {
-          resolve(readAnswer(type, answer))
-        } catch (error) {
-          reject(error)
-        }
-      }
-      this.#submit(new PendingMessage(to, type, decode, reject, false), payloadOf(type.input, value), options)
-    })
-  }
-
-  /** Throws synchronous failures, and reports later ones as dead letters. */
-  #send(to: Recipient, type: MessageType | undefined, payload: unknown, options?: UnitSendOptions): void {
+  /** Submits a one-way message. It throws synchronous failures, and reports later ones as dead letters. */
+  send(to: Recipient, type: MessageType | undefined, payload: unknown, options?: UnitSendOptions): void {
     const bytes = isBytes(payload) || typeof payload === 'string' ? Buffer.byteLength(payload) : 0
     let isAccepted = false
     let refusal: { readonly error: unknown } | undefined
@@ -332,89 +181,102 @@ export class UnitMessages {
       onSettled()
       this.#reportDeadLetter(to, bytes, error, maybeHandled)
     }
-    this.#submit(new PendingMessage(to, type, onSettled, onFailed, true), payload, options)
+    this.submit(new PendingMessage(to, type, onSettled, onFailed, true), payload, options)
     if (refusal !== undefined) throw refusal.error
     isAccepted = true
     this.#unsettledSends += 1
   }
 
-  #submit(pending: PendingMessage, payload: unknown, options = NO_OPTIONS): void {
-    const { to, type, isOneWay } = pending
-    try {
-      const { clock, cluster } = this.#runtime
-      const place = to.route.locate(this.#directory, cluster.state)
-      const frame = frameOf(to, type, payload)
-      let checked = readOptions(options ?? NO_OPTIONS, type, to, isOneWay)
-      const chain = isOneWay || TURNS.count === 0 ? undefined : runningTurn()?.chainHeader()
-      if (chain !== undefined) checked = { ...checked, headers: { ...checked.headers, ...chain } }
-      const { timeoutMs, signal, headers } = checked
-      const headersJson = headers && stringifyHeaders(headers)
-      if (this.#isClosed) throw closed(to, false)
-      if (signal?.aborted === true) throw aborted(to, false)
-      const bytes =
-        Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
-      const hindrance = place.isOpen ? undefined : this.hindrance?.()
-      if (hindrance?.refusal !== undefined)
-        throw new SkeinError('ERR_SKEIN_INVALID_OPTION', hindrance.refusal)
-      const deadlineMs = clock.nowMs() + timeoutMs + (hindrance?.extraMs ?? 0)
-      pending.prepare(++this.#lastId, place, frame, bytes, deadlineMs, checked)
-      // A change of owner can resend the message at any time.
-      if (pending.idempotent) pending.scope = new AsyncResource(SCOPE)
-      if (signal !== undefined) this.#watchSignal(pending)
-      this.#sendOrBuffer(pending, timeoutMs)
-    } catch (error) {
-      throw about(error, undefined, type?.topic ?? topicOf(to), false)
+  #sendOrBuffer(message: PendingMessage, timeoutMs: number): void {
+    const { id, location } = message
+    if (this.#buffer.allowsDirect(message, location, this.#direct)) {
+      this.#direct.add(message)
+      return this.#transmit(message, location.uid!, location.tenure, timeoutMs)
     }
+    this.#buffered.set(id, message)
+    this.#stepBuffer([...this.#adoptDirect(), { type: 'submitted', message, location }])
+    if (message.sentTo === undefined) message.asyncContext ??= new AsyncResource(ASYNC_TYPE)
   }
 
-  #watchSignal(pending: PendingMessage): void {
-    pending.giveUp = () => {
-      this.#fail(pending, (to, { maybeHandled }) => aborted(to, maybeHandled))
-      this.#stepBuffer([{ type: 'givenUp', id: pending.id }])
-    }
-    whenAborted(pending.signal, pending.giveUp)
+  #watchSignal(message: PendingMessage): void {
+    message.onAbort = () => this.#cancel(message, errors.aborted(message.to, message.maybeHandled))
+    whenAborted(message.signal, message.onAbort)
   }
 
-  #sendOrBuffer(pending: PendingMessage, timeoutMs: number): void {
-    const { id, place } = pending
-    if (this.#buffer.allowsDirect(pending, place, this.#direct)) {
-      this.#direct.add(pending)
-      return this.#transmit(pending, place.uid!, place.tenure, timeoutMs)
-    }
-    this.#pending.set(id, pending)
-    this.#stepBuffer([...this.#adoptDirect(), { type: 'handedOver', message: pending, place }])
-    if (pending.sentTo === undefined) pending.scope ??= new AsyncResource(SCOPE)
+  // ---- attempts
+
+  /**
+   * Makes one attempt at the member `uid`. `tenure` is the epoch of its ownership, which changes each time the unit
+   * returns to it. The frame names that epoch, so that a later one refuses the message.
+   */
+  #transmit(message: PendingMessage, uid: Uid, tenure: number | undefined, timeoutMs: number): void {
+    const { attempt, headers, signal, maybeHandled, isOneWay } = message
+    const frame = message.frameFor(tenure)
+    message.sentTo = uid
+    message.maybeHandled = true
+    this.#runtime.cluster
+      .request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay })
+      .then(
+        (response) => {
+          // The outcome of an abandoned attempt is ignored.
+          if (attempt !== message.attempt) return
+          const state = this.#remove(message)
+          if (state !== 'settled') message.resolve(response)
+          if (state === 'buffered') this.#stepBuffer([{ type: 'answered', id: message.id }])
+        },
+        (error) => {
+          if (attempt === message.attempt) this.#onAttemptFailed(message, error, maybeHandled)
+        },
+      )
   }
 
-  /** Returns the inputs that pass all direct messages to the buffer. */
+  /**
+   * The message was `answered` with a final error, `refused` without being handled, or `interrupted` in flight.
+   * The buffer decides whether to resend the last two. `wasMaybeHandled` covers the attempts before this one.
+   */
+  #onAttemptFailed(message: PendingMessage, error: unknown, wasMaybeHandled: boolean): void {
+    const { id } = message
+    const type = errors.outcomeOf(error)
+    message.lastError = error
+    if (type === 'answered') {
+      message.maybeHandled = wasMaybeHandled || errors.isMaybeHandled(error)
+      this.#fail(message, errors.withUnitName(message.to, error))
+      return this.#stepBuffer([{ type, id }])
+    }
+    if (type === 'refused') message.maybeHandled = wasMaybeHandled
+    message.asyncContext ??= new AsyncResource(ASYNC_TYPE)
+    this.#stepBuffer([...this.#adoptDirect(), { type, id }])
+  }
+
+  // ---- the buffer
+
+  /** Some messages are buffered here, or in flight to an owner that may be replaced. */
+  get hasWaiting(): boolean {
+    return !this.#isClosed && this.#buffer.awaitsOwner
+  }
+
+  /** Makes all direct messages buffered, and returns the inputs that tell the buffer. */
   #adoptDirect(): BufferInput[] {
     const inputs: BufferInput[] = []
     for (let message = this.#direct.first; message !== undefined; message = this.#direct.first) {
       this.#direct.delete(message)
-      this.#pending.set(message.id, message)
-      const place = message.to.route.locate(this.#directory, this.#runtime.cluster.state)
-      inputs.push({ type: 'adopted', message, sentTo: message.place, place })
+      this.#buffered.set(message.id, message)
+      const location = message.to.route.locate(this.#directory, this.#runtime.cluster.state)
+      inputs.push({ type: 'adopted', message, sentTo: message.location, location })
     }
     return inputs
   }
 
-  #locationOf(unit: string) {
-    return locate(this.#directory.get(UNIT_PREFIX + unit), this.#runtime.cluster.state)
-  }
-
-  #ownerOf(unit: string) {
-    return ownerOf(this.#directory.get(UNIT_PREFIX + unit))
-  }
-
   #refreshLocations(units: readonly string[]): void {
     if (this.#buffer.size + this.#direct.messages === 0) return
-    const moves = units.map((unit) => ({ type: 'moved', unit, place: this.#locationOf(unit) }) as const)
+    const moves = units.map((unit) => ({ type: 'moved', unit, location: this.#locationOf(unit) }) as const)
     this.#stepBuffer([...this.#adoptDirect(), ...moves])
+    // The buffer waits for the responses of a former owner, unless that member can no longer send them.
     for (const uid of this.#buffer.formerOwners()) {
       // The connection to a removed member ends by itself, after its last responses.
       const member = memberByUid(this.#runtime.cluster.state.members, uid)
       if (member !== undefined && (member.reachability !== 'reachable' || member.status === 'down'))
-        this.#stepBuffer([{ type: 'silent', uid }])
+        this.#stepBuffer([{ type: 'formerOwnerLost', uid }])
     }
   }
 
@@ -429,92 +291,71 @@ export class UnitMessages {
     this.hasWaiting ? Array.from(this.#buffer.units(), (unit) => UNIT_PREFIX + unit) : []
 
   #apply(effect: BufferEffect): void {
-    const pending = this.#pending.get(effect.id)
-    if (pending === undefined) return
+    const message = this.#buffered.get(effect.id)
+    if (message === undefined) return
+    const { to, asyncContext } = message
     switch (effect.type) {
-      case 'send':
-        if (pending.scope === undefined)
-          return this.#transmit(
-            pending,
-            effect.uid,
-            effect.tenure,
-            Math.min(effect.timeoutMs, MESSAGING_LIMITS.timeoutMsMax),
-          )
-        return pending.scope.runInAsyncScope(
-          this.#transmit,
-          this,
-          pending,
-          effect.uid,
-          effect.tenure,
-          effect.timeoutMs,
-        )
+      case 'send': {
+        const { uid, tenure } = effect
+        const timeoutMs = Math.min(effect.timeoutMs, MESSAGING_LIMITS.timeoutMsMax)
+        if (asyncContext === undefined) return this.#transmit(message, uid, tenure, timeoutMs)
+        // A delayed attempt runs in its caller's async context, so that interceptors see the caller's trace.
+        return asyncContext.runInAsyncScope(this.#transmit, this, message, uid, tenure, timeoutMs)
+      }
+      // The buffer no longer waits for the attempt at a former owner. It then resends or fails the message.
       case 'abandoned':
-        pending.attempt += 1
-        pending.lastError = ownerChanged()
+        message.attempt += 1
+        message.lastError = errors.ownerChanged()
         return
       case 'full':
-        return this.#fail(pending, (to) => bufferFull(to, effect.of))
-      case 'broken':
-        return this.#fail(pending, (to, { lastError }) => broken(to, lastError))
+        return this.#fail(message, errors.bufferFull(to, effect.of))
+      case 'interrupted':
+        return this.#fail(message, errors.interrupted(to, message.lastError))
       case 'expired':
-        this.onExpired?.(pending.to.unit)
-        return this.#fail(pending, (to, { lastError, maybeHandled }) => {
-          const failure = failureOf(this.#directory, this.#runtime.cluster.state.members, to.unit)
-          const owner = this.#ownerOf(to.unit)?.nodeId ?? ''
-          // The connection may have been to an earlier owner, and must not hide why the unit fails now.
-          const why = failure !== undefined && lastError instanceof UnsentError ? '' : refusalOf(lastError)
-          return expired(
-            to,
-            { what: effect.obstacle, owner, why, failure, ...this.hindrance?.() },
-            maybeHandled,
-          )
-        })
+        return this.#expire(message, effect.obstacle)
     }
   }
 
-  #transmit(pending: PendingMessage, uid: Uid, tenure: number | undefined, timeoutMs: number): void {
-    const { attempt, headers, signal, maybeHandled, isOneWay } = pending
-    const frame = pending.frameFor(tenure)
-    pending.sentTo = uid
-    pending.maybeHandled = true
-    this.#runtime.cluster
-      .request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay })
-      .then(
-        (answer) => {
-          if (attempt !== pending.attempt) return
-          const from = this.#remove(pending)
-          if (from !== undefined) pending.resolve(answer)
-          if (from === 'buffer') this.#stepBuffer([{ type: 'answered', id: pending.id }])
-        },
-        (error) => {
-          if (attempt === pending.attempt) this.#onError(pending, error, maybeHandled)
-        },
-      )
+  #locationOf(unit: string) {
+    return locate(this.#directory.get(UNIT_PREFIX + unit), this.#runtime.cluster.state)
   }
 
-  /** `wasMaybeHandled` covers the attempts before this one. */
-  #onError(pending: PendingMessage, error: unknown, wasMaybeHandled: boolean): void {
-    const { id } = pending
-    const type = verdictOf(error)
-    pending.lastError = error
-    if (type === 'answered') {
-      const reported = isSkeinError(error) ? failedStepOf(error) !== 'start' && error.maybeHandled : undefined
-      pending.maybeHandled = wasMaybeHandled || (reported ?? retryRule(error)?.maybeHandled ?? true)
-      this.#fail(pending, (to) => named(to, error))
-      return this.#stepBuffer([{ type, id }])
-    }
-    if (type === 'refused') pending.maybeHandled = wasMaybeHandled
-    pending.scope ??= new AsyncResource(SCOPE)
-    this.#stepBuffer([...this.#adoptDirect(), { type, id }])
+  #ownerOf(unit: string) {
+    return ownerOf(this.#directory.get(UNIT_PREFIX + unit))
   }
 
-  #fail(pending: PendingMessage, errorOf: (to: Addressee, pending: PendingMessage) => unknown): void {
-    if (this.#remove(pending) === undefined) return
-    const { to, type, maybeHandled } = pending
-    const error = about(errorOf(to, pending), this.#peerOf(pending), type?.topic ?? topicOf(to), maybeHandled)
-    const measured = pending.isOneWay ? undefined : measuredType(to, type?.topic)
-    if (measured !== undefined) this.#runtime.meter?.suspect('out', measured, error, unitLabel(to.unit))
-    pending.reject(error, maybeHandled)
+  // ---- failures
+
+  /** Fails a message that has waited until its deadline, with all that is known about the cause. */
+  #expire(message: PendingMessage, obstacle: Obstacle): void {
+    const { to, lastError, maybeHandled } = message
+    this.onExpired?.(to.unit)
+    const failure = failureOf(this.#directory, this.#runtime.cluster.state.members, to.unit)
+    const owner = this.#ownerOf(to.unit)?.nodeId ?? ''
+    const cause = { obstacle, owner, lastError, failure, ...this.hindrance?.() }
+    this.#fail(message, errors.expired(to, cause, maybeHandled))
+  }
+
+  /** The cluster refuses to run units. Fails the messages that wait for an owner, with the error that later ones get. */
+  refuseWaiting(why: string): void {
+    for (const message of [...this.#buffered.values()])
+      if (!this.#locationOf(message.to.unit).isAvailable)
+        this.#cancel(message, new SkeinError('ERR_SKEIN_INVALID_OPTION', why))
+  }
+
+  #cancel(message: PendingMessage, error: SkeinError): void {
+    this.#fail(message, error)
+    this.#stepBuffer([{ type: 'canceled', id: message.id }])
+  }
+
+  /** Rejects a message unless it is settled, and notes the failure of a request for the metrics. */
+  #fail(message: PendingMessage, cause: unknown): void {
+    if (this.#remove(message) === 'settled') return
+    const { to, type, maybeHandled } = message
+    const error = about(cause, this.#peerOf(message), type?.topic ?? topicOf(to), maybeHandled)
+    const label = message.isOneWay ? undefined : measuredType(to, type?.topic)
+    if (label !== undefined) this.#runtime.meter?.suspect('out', label, error, unitLabel(to.unit))
+    message.reject(error, maybeHandled)
   }
 
   /** The receiver of the last attempt, or else the known owner. */
@@ -525,13 +366,14 @@ export class UnitMessages {
     return { uid: member.uid, nodeId: member.nodeId, address: member.address }
   }
 
-  /** Stops tracking a message, and returns where it was. Undefined means that it is already settled. */
-  #remove(pending: PendingMessage): 'direct' | 'buffer' | undefined {
-    if (pending.giveUp !== undefined) forgetAbort(pending.signal, pending.giveUp)
-    if (this.#direct.delete(pending)) return 'direct'
-    return this.#pending.delete(pending.id) ? 'buffer' : undefined
+  /** Stops tracking a message, and returns the state that it was in. */
+  #remove(message: PendingMessage): 'direct' | 'buffered' | 'settled' {
+    if (message.onAbort !== undefined) forgetAbort(message.signal, message.onAbort)
+    if (this.#direct.delete(message)) return 'direct'
+    return this.#buffered.delete(message.id) ? 'buffered' : 'settled'
   }
 
+  /** A closed node publishes no events, so it logs the loss instead. The owner reports a handler that throws. */
   #reportDeadLetter(to: Addressee, bytes: number, error: unknown, maybeDelivered: boolean): void {
     const owner = this.#ownerOf(to.unit)
     const member = this.#runtime.cluster.state.members.find(({ uid }) => uid === owner?.uid)
@@ -545,12 +387,20 @@ export class UnitMessages {
     else this.#runtime.publish(letter)
   }
 
-  /** Fails all pending messages with `ERR_SKEIN_CLOSED`. */
-  #end(): void {
+  // ---- shutdown
+
+  #sendsSettled(): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#unsettledSends === 0) resolve()
+      else this.#onSendsSettled = resolve
+    })
+  }
+
+  #close(): void {
     this.#isClosed = true
     this.#timer.arm(undefined)
     this.#adoptDirect()
-    for (const pending of [...this.#pending.values()])
-      this.#fail(pending, (to, { maybeHandled }) => closed(to, maybeHandled))
+    for (const message of [...this.#buffered.values()])
+      this.#fail(message, errors.closed(message.to, message.maybeHandled))
   }
 }

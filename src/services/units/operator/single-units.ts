@@ -70,10 +70,10 @@ export async function askSingleUnit(
       throw error
   }
   for (; clock.nowMs() < untilMs; await sleep(clock, LIMITS.askAgainMs)) {
-    const { isOpen, uid } = locate(directory.get(UNIT_PREFIX + unit), cluster.state)
+    const { isAvailable, uid } = locate(directory.get(UNIT_PREFIX + unit), cluster.state)
     const timeoutMs = Math.ceil(untilMs - clock.nowMs())
     const answer =
-      isOpen && (await cluster.request({ uid: uid! }, TOPIC, request, { timeoutMs }).catch(unlessLost))
+      isAvailable && (await cluster.request({ uid: uid! }, TOPIC, request, { timeoutMs }).catch(unlessLost))
     const reply = answer && json.decode(REPLY, answer)
     if (reply) return reply
   }

@@ -4,7 +4,7 @@ import { SkeinError } from '../../../base/errors.js'
 import * as json from '../../../wire/json.js'
 import { hashOf } from '../allocation/placement.js'
 import { shardQuery } from '../delivery/protocol.js'
-import type { Unit } from '../delivery/unit-proxy.js'
+import type { Unit } from '../delivery/unit.js'
 import { UNIT_LIMITS } from '../limits.js'
 
 export interface EntityInfo {

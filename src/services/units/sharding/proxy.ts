@@ -9,7 +9,7 @@ import { callTimeout } from '../../../messaging/check-options.js'
 import { shardOf } from '../allocation/offer.js'
 import { hashOf } from '../allocation/placement.js'
 import type { Hindrance } from '../delivery/errors.js'
-import type { Unit } from '../delivery/unit-proxy.js'
+import type { Unit } from '../delivery/unit.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { type EntityList, entityList } from './entity-list.js'
 

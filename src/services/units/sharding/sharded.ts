@@ -7,7 +7,7 @@ import { type ShellClock, TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js
 import { concurrencyCheck } from '../../../messaging/flow/handle-options.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
-import type { Unit } from '../delivery/unit-proxy.js'
+import type { Unit } from '../delivery/unit.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { StatefulShardedOptions } from '../state/options.js'
 import { entitiesWithState, hasState } from '../state/stateful.js'
