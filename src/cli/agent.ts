@@ -19,7 +19,7 @@ import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
 import type { Cluster } from '../node/skein-node.js'
 import type { Controlled } from '../operate/control-socket/commands.js'
 import { Outsider } from '../operate/control-socket/outsider.js'
-import { type OpenedControl, openControl } from '../operate/control-socket/server.js'
+import { type ControlSocket, openControl } from '../operate/control-socket/server.js'
 import { MembersFile } from '../services/storage/members-file.js'
 import { AgentCertificates, type AgentSources } from './agent-certificates.js'
 import { serveParent } from './agent-control.js'
@@ -80,9 +80,7 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
     const all = { ...given, ...(management && { management }), setup, signal: joining.signal, logger }
     cluster = await joinWithDependencies(all, lastMembers, onNodeCreated)
     if (leavesAfterJoin) onLeave()
-    const closed = await cluster.closed
-    control.socket?.closeWith(closed)
-    return exitCode(closed)
+    return exitCode(await cluster.closed)
   } catch (error) {
     flush()
     print(failureLine(error))
@@ -119,7 +117,7 @@ function memoryFor(
 }
 
 interface ControlResult {
-  readonly socket?: OpenedControl
+  readonly socket?: ControlSocket
   /** Why the default socket could not be opened. */
   readonly fault?: string
 }

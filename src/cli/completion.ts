@@ -26,13 +26,13 @@ export async function addCompletion(program: Command, words: readonly string[]):
 }
 
 async function agentNames(): Promise<string[]> {
-  return (await agentsHere()).flatMap(({ who }) => (who === undefined ? [] : [who.nodeId]))
+  return (await agentsHere()).flatMap(({ client: { who } }) => (who === undefined ? [] : [who.nodeId]))
 }
 
 async function memberNames(words: readonly string[]): Promise<string[]> {
   const at = words.indexOf('--agent')
   const agent = await findAgent(at === -1 ? undefined : words[at + 1])
-  return (await agent.ask({ cmd: 'state' })).state!.members.map((m) => m.nodeId)
+  return (await agent.state()).members.map((m) => m.nodeId)
 }
 
 /** Resolves with no names on an error or timeout, because completion must not print errors. */

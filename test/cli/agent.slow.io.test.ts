@@ -1,7 +1,7 @@
 import { fork } from 'node:child_process'
 import { once } from 'node:events'
 import { afterEach, describe, expect, it } from 'vitest'
-import type { ControlReply } from '../../src/operate/control-socket/protocol.js'
+import type { ParentReply } from '../../src/cli/agent-control.js'
 import { reservePorts } from '../support/ports.js'
 import { CLI, environment, SkeinProcess } from './process.js'
 
@@ -110,12 +110,12 @@ describe('an agent with a parent', () => {
     const child = fork(CLI, base, { stdio: ['ignore', 'pipe', 'pipe', 'ipc'], env: environment() })
     const exited = once(child, 'exit').then(([code, signal]) => code ?? signal)
     let id = 0
-    const ask = async (command: object): Promise<ControlReply> => {
+    const ask = async (command: object): Promise<ParentReply> => {
       const mine = ++id
       child.send({ ...command, id: mine })
       for (;;) {
         const [reply] = (await once(child, 'message', { signal: AbortSignal.timeout(10_000) })) as [
-          ControlReply,
+          ParentReply,
         ]
         if (reply.id === mine) return reply
       }
@@ -131,7 +131,7 @@ describe('an agent with a parent', () => {
     return { child, exited, ask, joined }
   }
 
-  it('answers state, counters and peers, and refuses unknown commands', async () => {
+  it('answers state and counters, and refuses unknown commands', async () => {
     const { exited, ask, joined } = forked()
     await joined()
     expect(await ask({ cmd: 'state' })).toMatchObject({
@@ -139,7 +139,6 @@ describe('an agent with a parent', () => {
       state: { self: { nodeId: 'n1', status: 'up' } },
     })
     expect(await ask({ cmd: 'counters' })).toMatchObject({ ok: true, counters: { 'events.memberUp': 1 } })
-    expect(await ask({ cmd: 'peers' })).toMatchObject({ ok: true, peers: [] })
     expect(await ask({ cmd: 'down', node: 'n7' })).toMatchObject({ ok: false, code: 'ERR_SKEIN_NOT_MEMBER' })
     expect(await ask({ cmd: 'dance' })).toMatchObject({ ok: false, code: 'ERR_UNKNOWN_COMMAND' })
     expect(await ask({ cmd: 'leave' })).toMatchObject({ ok: true })

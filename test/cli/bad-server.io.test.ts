@@ -24,7 +24,7 @@ async function serve(listener: RequestListener): Promise<string> {
 
 async function fault(url: string): Promise<unknown> {
   return connectAgent({ url })
-    .then((client) => client.ask({ cmd: 'state' }))
+    .then((client) => client.state())
     .catch((error: unknown) => error)
 }
 

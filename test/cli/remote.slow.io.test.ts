@@ -1,8 +1,9 @@
-/** The HTTP client behaves like the control socket client. */
+/** The client behaves alike through a management server and a control socket. */
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { AgentClient } from '../../src/cli/operate/agent-client.js'
 import { connectAgent, views } from '../../src/cli/operate/connect.js'
+import { follow } from '../../src/cli/operate/http-events.js'
 import type { Membership } from '../../src/cluster/membership.js'
 import { serveControl } from '../../src/node/index.js'
 import { serveManagement } from '../../src/operate/management/index.js'
@@ -36,33 +37,34 @@ afterEach(async () => {
 
 it('answers as the socket does, and refuses with the same codes', async () => {
   await waitFor(() => cluster[0]!.state.converged)
-  expect((await remote.ask({ cmd: 'state' })).state).toEqual((await local.ask({ cmd: 'state' })).state)
-  const explanations = await Promise.all([remote, local].map((client) => client.ask({ cmd: 'explain' })))
-  const [first, second] = explanations.map(({ explanation }) => Object.keys(explanation!))
+  expect(await remote.state()).toEqual(await local.state())
+  const explanations = await Promise.all([remote, local].map((client) => client.explain()))
+  const [first, second] = explanations.map((explanation) => Object.keys(explanation))
   expect(first).toEqual(second)
-  const decisions = await Promise.all([remote, local].map((client) => client.ask({ cmd: 'decide' })))
+  const decisions = await Promise.all([remote, local].map((client) => client.decisions()))
   expect(decisions[0]!.decisions).toEqual(decisions[1]!.decisions)
-  for (const command of [
+  for (const { cmd, ...body } of [
     { cmd: 'down', node: 'n7' },
     { cmd: 'leave', node: 'n7' },
     { cmd: 'down', node: 'n2', onlyUnreachable: true },
   ] as const) {
     const [there, here] = await Promise.all(
-      [remote, local].map((client) => client.ask(command).catch((error) => error)),
+      [remote, local].map((client) => client.request(`/cluster/${cmd}`, body).catch((error) => error)),
     )
     expect(there).toMatchObject({ code: here.code, exit: here.exit, message: here.message })
   }
 })
 
-it('streams state changes, events and the close reason', async () => {
+it.each(['--url', '--agent'])('streams state changes, events and the close reason (%s)', async (flag) => {
+  const client = flag === '--url' ? remote : local
   const types: string[] = []
   const seen: number[] = []
-  for await (const { state, happened, closed } of remote.follow()) {
-    if (seen.length === 0) await remote.ask({ cmd: 'down', node: 'n3' })
+  for await (const { state, events, closed } of follow(client)) {
+    if (seen.length === 0) await client.request('/cluster/down', { node: 'n3' })
     if (state !== undefined) seen.push(state.members.length)
-    for (const { type } of happened?.events ?? []) types.push(type)
+    for (const { type } of events) types.push(type)
     if (closed !== undefined) expect(closed).toMatchObject({ reason: 'left' })
-    else if (seen.at(-1) === 2) await remote.ask({ cmd: 'leave', node: 'n1' }).catch(() => {})
+    else if (seen.at(-1) === 2) await client.request('/cluster/leave', { node: 'n1' }).catch(() => {})
   }
   expect(types).toEqual(expect.arrayContaining(['memberDowned', 'memberRemoved', 'closed']))
 })

@@ -1,7 +1,5 @@
 /** What an operator sees of ownership and of a lost quorum, and the commands that override the wait. */
-import { connect } from 'node:net'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Cluster, keepMajority, serveControl } from '../../src/node/index.js'
 import { ClusterView } from '../../src/operate/management/dashboard/view/cluster-view.js'
@@ -13,7 +11,6 @@ import { meterCluster } from '../../src/operate/otel/index.js'
 import { SkeinProcess } from '../cli/process.js'
 import { DISKS, deploy } from '../services/authority/deployment.js'
 import { folderForFile } from '../support/folders.js'
-import { request } from './control-socket/support.js'
 import { ajv } from './management/described.js'
 import { figure, scrape } from './metrics/scrape.js'
 import { memoryMetrics } from './otel/support.js'
@@ -127,7 +124,7 @@ test('skein units lists owners through the control socket and the management ser
   const [a, b] = run.test.nodes
   a.sharded('carts', { shards: 4, factory: () => ({ handle: () => '' }) })
   const { fence } = await run.lock(a)
-  const { skein, get, url, path } = await operate(b)
+  const { skein, get, url } = await operate(b)
   const { out } = await skein('units')
   expect(out).toMatch(/^carts +sharded +running +node-0 +0-3\njob +singleton +running +node-0$/m)
   expect(out).toMatch(new RegExp(`^lock +node-0 +${fence}$`, 'm'))
@@ -135,15 +132,6 @@ test('skein units lists owners through the control socket and the management ser
   expect(locks).toMatchObject({ units: [], locks: [{ fence }] })
   expect(JSON.parse((await skein('units', 'lo', '--json', '--url', url)).out)).toEqual(locks)
   expect((await fetch(`${url}/cluster/units?prefix=${'x'.repeat(513)}`)).status).toBe(400)
-
-  // Pipelined requests are answered in order, although `units` is asynchronous.
-  const requests = request('units', {}, 1) + request('units', { prefix: 5 }, 2) + request('who', {}, 3)
-  const replies = (await text(connect(path).end(requests))).trim().split('\n')
-  expect(replies.map((line) => JSON.parse(line))).toMatchObject([
-    { id: 1, ok: true },
-    { id: 2, code: 'ERR_SKEIN_INVALID_OPTION' },
-    { id: 3, ok: true },
-  ])
 })
 
 test('every view of a node without a quorum is as openapi.json describes it', async () => {

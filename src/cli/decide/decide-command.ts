@@ -175,10 +175,10 @@ interface LiveDecisions {
 /** Rejects with `OperatorError`. */
 async function decideLive(flags: ConnectFlags): Promise<LiveDecisions> {
   const client = await connectAgent(flags)
-  const { explanation } = await client.ask({ cmd: 'explain' })
-  const { decisions } = await client.ask({ cmd: 'decide' })
-  const { why, undecided } = explanation!.downing
-  const lines = decisions!.map(({ strategy, settings, ...decided }, i) => ({
+  const explanation = await client.explain()
+  const { decisions } = await client.decisions()
+  const { why, undecided } = explanation.downing
+  const lines = decisions.map(({ strategy, settings, ...decided }, i) => ({
     id: strategy,
     decision: decisionName(decided),
     down: decided.down.map((m) => m.nodeId),

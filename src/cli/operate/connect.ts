@@ -4,6 +4,7 @@ import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../membership/model/model.js'
 import type { AgentClient } from './agent-client.js'
 import { findAgent } from './find-agent.js'
+import { follow } from './http-events.js'
 import { NoAgent, wrongUsage } from './operator-error.js'
 
 export interface ConnectFlags {
@@ -15,13 +16,7 @@ export interface ConnectFlags {
 }
 
 export async function connectAgent({ agent, url, tokenFile, caFile }: ConnectFlags): Promise<AgentClient> {
-  if (url !== undefined) {
-    const [{ httpClient }, { HttpAgent }] = await Promise.all([
-      import('./http-client.js'),
-      import('./http-agent.js'),
-    ])
-    return new HttpAgent(httpClient(url, tokenFile, caFile))
-  }
+  if (url !== undefined) return (await import('./http-client.js')).httpClient(url, tokenFile, caFile)
   if (tokenFile !== undefined) throw wrongUsage('--token-file requires --url')
   if (caFile !== undefined) throw wrongUsage('--ca-file requires --url')
   return findAgent(agent)
@@ -32,7 +27,7 @@ export async function* views(
   client: AgentClient,
   signal?: AbortSignal,
 ): AsyncGenerator<ClusterState | Closed, void> {
-  for await (const { state, closed } of client.follow(signal)) {
+  for await (const { state, closed } of follow(client, signal)) {
     if (state !== undefined) yield state
     if (closed !== undefined) yield closed
   }

@@ -27,15 +27,15 @@ async function down(
   print: (line: string) => void,
 ): Promise<void> {
   const client = await connectAgent(flags)
-  const { state } = await client.ask({ cmd: 'state' })
-  const member = namedMember(state!.members, name!)
+  const state = await client.state()
+  const member = namedMember(state.members, name!)
   if (flags.yes !== true && canAsk()) {
     await confirm(
       `${nodeText(member)} is ${member.status} and ${member.reachability}. ${consequence(member)} Down it?`,
     )
   }
   // Use the uid, so that a node that restarted during the prompt is not downed.
-  await client.ask({ cmd: 'down', node: member.uid })
+  await client.request('/cluster/down', { node: member.uid })
   if (flags.json) print(JSON.stringify({ downed: [member] }))
   else print(`${nodeText(member)} is down. ${consequence(member)}`)
 }

@@ -34,8 +34,7 @@ async function downUnreachable(
   print: (line: string) => void,
 ): Promise<void> {
   const client = await connectAgent(flags)
-  const { state } = await client.ask({ cmd: 'state' })
-  const { unreachable, members } = state!
+  const { unreachable, members } = await client.state()
   // Without a quorum, downed members are never removed, so --force must include them.
   const toDown = flags.force === true ? unreachable : unreachable.filter((m) => m.status !== 'down')
   // The missing voters may have been removed already.
@@ -72,11 +71,11 @@ async function downUnreachable(
 }
 
 async function isExclusiveWorkWaiting(client: AgentClient): Promise<boolean> {
-  return (await client.ask({ cmd: 'explain' })).explanation?.authority?.wait !== undefined
+  return (await client.explain()).authority?.wait !== undefined
 }
 
 async function goOnWithout(client: AgentClient, unreachable: readonly Member[]): Promise<readonly Member[]> {
-  await client.ask({ cmd: 'goOnWithout', nodes: unreachable.map(({ uid }) => uid) })
+  await client.request('/cluster/go-on-without', { nodes: unreachable.map(({ uid }) => uid) })
   return unreachable.filter(({ status }) => status !== 'down')
 }
 
@@ -99,7 +98,7 @@ async function downIfUnreachable(
   log: (text: string) => void,
 ): Promise<boolean> {
   try {
-    await client.ask({ cmd: 'down', node: uid, onlyUnreachable: true })
+    await client.request('/cluster/down', { node: uid, onlyUnreachable: true })
     return true
   } catch (error) {
     const { code, message } = error as OperatorError

@@ -5,10 +5,9 @@ import { inspect } from 'node:util'
 import { Command } from 'commander'
 import { type ImportFinding, type StoredEntity, staleText } from '../../cluster/entity-operator.js'
 import { STRUCTURED_CODEC } from '../../messaging/values/structured.js'
-import { printable } from '../../operate/control-socket/client.js'
 import type { EntityRequest, EntityResult } from '../../operate/control-socket/entities.js'
 import { exitHelp } from '../exit.js'
-import type { AgentClient } from './agent-client.js'
+import { type AgentClient, printable } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
 import { type EntityPage, jsonText, oversizeText, readPages, sourceText } from './entity-file.js'
@@ -76,9 +75,9 @@ async function exportAll(call: Call): Promise<void> {
 }
 
 async function ask(client: AgentClient, request: EntityRequest): Promise<EntityResult> {
-  const { result } = await client.ask({ cmd: 'entities', request })
-  for (const id of result!.stale ?? []) warn(`${printable('', staleText(id))}`)
-  return result!
+  const result = await client.entities(request)
+  for (const id of result.stale ?? []) warn(`${printable('', staleText(id))}`)
+  return result
 }
 
 /** Resolves with the number of entities. */

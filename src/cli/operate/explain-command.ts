@@ -20,10 +20,10 @@ async function explain(
   print: (line: string) => void,
 ): Promise<void> {
   const client = await connectAgent(flags)
-  const { explanation } = await client.ask({ cmd: 'explain' })
-  const member = name === undefined ? undefined : namedMember(explanation!.members, name)
+  const explanation = await client.explain()
+  const member = name === undefined ? undefined : namedMember(explanation.members, name)
   if (flags.json) return print(JSON.stringify(member ?? explanation))
-  const facts = member === undefined ? clusterFacts(explanation!) : memberFacts(explanation!, member)
+  const facts = member === undefined ? clusterFacts(explanation) : memberFacts(explanation, member)
   const width = process.stdout.isTTY ? process.stdout.columns : Number.POSITIVE_INFINITY
   for (const line of factLines(facts, width, painter(wantsColours(process.stdout)))) print(line)
 }

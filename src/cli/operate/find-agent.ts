@@ -1,7 +1,6 @@
 /** Finds the local node that a command addresses: the only one, or the one that `--agent` names. */
 import { existsSync } from 'node:fs'
 import { basename } from 'node:path'
-import { ask } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import {
   controlFolders,
@@ -11,25 +10,31 @@ import {
   socketPathsOf,
 } from '../../operate/control-socket/socket-file.js'
 import { tableLines } from '../table.js'
-import { NoAgent } from './operator-error.js'
-import { SocketAgent } from './socket-agent.js'
+import { NoAgent, type OperatorError } from './operator-error.js'
+import { OLD_NODE, SocketClient } from './socket-client.js'
+
+interface Found {
+  readonly client: SocketClient
+  /** Why the node has not identified itself. */
+  readonly fault?: OperatorError
+}
 
 /**
  * `reference` is a nodeId, an address, a uid, or the path of a socket, with a slash. Rejects with
  * `OperatorError`.
  */
-export async function findAgent(reference: string | undefined): Promise<SocketAgent> {
-  if (reference !== undefined && basename(reference) !== reference && existsSync(reference)) {
-    const { who } = await new SocketAgent(reference, undefined).ask({ cmd: 'who' })
-    return new SocketAgent(reference, who)
-  }
+export async function findAgent(reference: string | undefined): Promise<SocketClient> {
+  if (reference !== undefined && basename(reference) !== reference && existsSync(reference))
+    return new SocketClient(reference).identify()
   // Try sockets with a matching file name first, to avoid waiting for other, unresponsive agents.
-  const byFileName =
-    reference === undefined ? [] : agentsNamed(reference, await agentsAt(socketPathsOf(reference)))
-  if (byFileName.length === 1) return byFileName[0]!
+  const candidates = reference === undefined ? [] : await agentsAt(socketPathsOf(reference))
+  const byFileName = agentsNamed(reference, candidates)
+  if (byFileName.length === 1) return byFileName[0]!.client
   const agents = await agentsHere()
-  const matches = reference === undefined ? agents : agentsNamed(reference, agents)
-  if (matches.length === 1) return matches[0]!
+  const matches = agentsNamed(reference, agents)
+  if (matches.length === 1) return matches[0]!.client
+  // A file name is too short to identify a node, but it tells which failure to report.
+  if (matches.length === 0 && candidates[0]?.fault !== undefined) throw candidates[0].fault
   if (agents.length === 0) throw new NoAgent(noAgentText())
   const fault =
     reference === undefined
@@ -42,32 +47,35 @@ export async function findAgent(reference: string | undefined): Promise<SocketAg
 }
 
 /** Lists this user's local agents, including unresponsive ones. */
-export function agentsHere(): Promise<SocketAgent[]> {
+export function agentsHere(): Promise<Found[]> {
   return agentsAt(socketPaths())
 }
 
 /** Identifies the agent at each path, and removes stale sockets. */
-async function agentsAt(paths: readonly string[]): Promise<SocketAgent[]> {
+async function agentsAt(paths: readonly string[]): Promise<Found[]> {
   const found = await Promise.all(
-    paths.map(async (path): Promise<SocketAgent | undefined> => {
+    paths.map(async (path): Promise<Found | undefined> => {
+      const client = new SocketClient(path)
       try {
-        return new SocketAgent(path, (await ask(path, { cmd: 'who' }, CONTROL_LIMITS.whoTimeoutMs)).who)
-      } catch {
-        return (await removeIfAbandoned(path)) ? undefined : new SocketAgent(path, undefined)
+        return { client: await client.identify(CONTROL_LIMITS.whoTimeoutMs) }
+      } catch (error) {
+        return (await removeIfAbandoned(path)) ? undefined : { client, fault: error as OperatorError }
       }
     }),
   )
   return found.filter((agent) => agent !== undefined)
 }
 
-function agentsNamed(name: string, agents: readonly SocketAgent[]): SocketAgent[] {
-  return agents.filter(({ who }) => who?.nodeId === name || who?.address === name || who?.uid === name)
+/** Without a name, all agents match. */
+function agentsNamed(name: string | undefined, agents: readonly Found[]): readonly Found[] {
+  if (name === undefined) return agents
+  return agents.filter(({ client: { who } }) => [who?.nodeId, who?.address, who?.uid].includes(name))
 }
 
-function agentLines(agents: readonly SocketAgent[]): string[] {
-  const rows = agents.map(({ place, who }) =>
+function agentLines(agents: readonly Found[]): string[] {
+  const rows = agents.map(({ client: { place, who }, fault }) =>
     who === undefined
-      ? ['?', '', 'does not answer', '', place]
+      ? ['?', '', fault?.code === OLD_NODE ? '0.9.0 or older: use --url' : 'does not answer', '', place]
       : [who.nodeId, who.cluster, who.status, `pid ${who.pid}`, place],
   )
   return tableLines(['node', 'cluster', 'status', 'process', 'socket'], rows).map((line) => `  ${line}`)

@@ -57,14 +57,14 @@ export async function endWait(
     if ((await waitOf(client)).remedy !== remedy)
       throw new OperatorError('nothing changed: the node now waits for something else; run the command again')
   }
-  await client.ask({ cmd: 'found' })
+  await client.request('/cluster/found', {})
   return { result: remedy.result, overrides: remedy === OVERRIDE }
 }
 
 /** Throws if the node is not in a wait that this command can end. */
 async function waitOf(client: AgentClient): Promise<{ why: string; remedy: typeof FORM }> {
   try {
-    const { authority, members } = (await client.ask({ cmd: 'explain' })).explanation!
+    const { authority, members } = await client.explain()
     const obstacle = overrideObstacle(authority, members)
     if (obstacle !== undefined) throw new OperatorError(`${obstacle}; nothing changed`, 'ERR_NOT_WAITING')
     return { why: authority!.why, remedy: OVERRIDE }

@@ -1,114 +1,83 @@
-/** Sends requests to a management server, and converts failures to actionable errors. */
-import http, { type IncomingMessage } from 'node:http'
+/** Reaches a node through its management server, and converts failures to actionable errors. */
+import { on } from 'node:events'
+import http, { type ClientRequest, type IncomingMessage, type RequestOptions } from 'node:http'
 import https from 'node:https'
 import { readBytes } from '../../base/options/text-file.js'
-import { readAtMost } from '../../base/platform/read-at-most.js'
 import { CERTIFICATE_FILE_BYTES_MAX } from '../../node/settings/certificate-files.js'
-import { printable } from '../../operate/control-socket/client.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { BadTlsOption } from '../../transport/bad-tls-option.js'
 import { checkAuthorities } from '../../transport/tls-options.js'
-import { NOT_JOINED, NoAgent, OperatorError, wrongUsage } from './operator-error.js'
+import { AgentClient, type Json, parseItem } from './agent-client.js'
+import { NoAgent, OperatorError, wrongUsage } from './operator-error.js'
 
-type Json = Readonly<Record<string, unknown>>
-
-/** Maps the management API's error codes to those of the control socket. */
-const CODES: Readonly<Record<string, string>> = {
-  notJoined: NOT_JOINED,
-  notFound: 'ERR_SKEIN_NOT_MEMBER',
-  reachable: 'ERR_REACHABLE',
-  notWaiting: 'ERR_NOT_WAITING',
-}
-
-const REFUSED = 'ERR_REFUSED'
-
-export class HttpClient {
-  /** The trusted CA certificates, as PEM. Undefined selects those of Node.js. */
-  readonly ca: string | undefined
-  readonly #base: URL
-  readonly #token: string | undefined
-
-  constructor(url: URL, token: string | undefined, ca?: string) {
-    this.ca = ca
-    this.#base = url
-    this.#token = token
-  }
-
+class HttpClient extends AgentClient {
   /** The base URL. It has no fragment, which a URL copied from the dashboard may contain. */
-  get place(): string {
-    return `${this.#base.origin}${this.#base.pathname}`.replace(/\/$/, '')
+  readonly place: string
+  /** A lost host does not close the event stream, so a long silence ends the watch. */
+  readonly polling = { path: '/cluster/members', everyMs: 5000, silenceMaxMs: 60_000 }
+  /** The trusted CA certificates, as PEM. Undefined selects those of Node.js. */
+  readonly #ca: string | undefined
+  readonly #login: { readonly authorization?: string }
+
+  constructor(url: URL, token: string | undefined, ca: string | undefined) {
+    super()
+    this.place = `${url.origin}${url.pathname}`.replace(/\/$/, '')
+    this.#ca = ca
+    this.#login = token === undefined ? {} : { authorization: `Bearer ${token}` }
   }
 
-  get headers(): Record<string, string> {
-    return this.#token === undefined ? {} : { authorization: `Bearer ${this.#token}` }
-  }
-
-  /** Uses POST if there is a body. With `isExact`, the caller escapes what it prints. Rejects with `OperatorError`. */
-  async request(
-    path: string,
-    body?: Json,
-    options: { timeoutMs?: number; isExact?: boolean } = {},
-  ): Promise<Json> {
-    const { timeoutMs = CONTROL_LIMITS.answerTimeoutMs, isExact = false } = options
-    const signal = AbortSignal.timeout(timeoutMs)
-    let status: number | undefined
-    let text: string
-    try {
-      const response = await this.#send(path, body, signal)
-      status = response.statusCode
-      text = await textOf(response)
-    } catch (error) {
-      if (signal.aborted)
-        throw new NoAgent(`${this.place} does not answer within ${timeoutMs} ms: ${TIMEOUT_HINT}`)
-      throw new NoAgent(`${this.place} cannot be reached: ${causeText(error as Error)}`)
-    }
-    const answer = parse(text, isExact && status === 200)
-    if (answer === undefined) throw this.notSkeinError(`it answers with status ${status} and no JSON`)
-    if (status === 200 || status === 202) return answer
-    throw this.#refusal(status, answer)
-  }
-
-  #send(path: string, body: Json | undefined, signal: AbortSignal): Promise<IncomingMessage> {
-    const { request } = this.#base.protocol === 'https:' ? https : http
-    const method = body === undefined ? 'GET' : 'POST'
-    const headers = {
-      ...this.headers,
-      accept: 'application/json',
-      ...(body && { 'content-type': 'application/json' }),
-    }
-    return new Promise((resolve, reject) => {
-      request(`${this.place}${path}`, { method, headers, signal, ca: this.ca }, resolve)
-        .on('error', reject)
-        .end(body && JSON.stringify(body))
+  /** Uses a WebSocket, which no proxy buffers. */
+  async *events(signal: AbortSignal): AsyncGenerator<Json, void> {
+    const { WebSocket } = await import('ws')
+    const socket = new WebSocket(`${this.place.replace(/^http/, 'ws')}/events?format=lines`, {
+      headers: this.#login,
+      ca: this.#ca,
+      handshakeTimeout: CONTROL_LIMITS.answerTimeoutMs,
+      maxPayload: CONTROL_LIMITS.replyBytesMax,
     })
+    try {
+      for await (const [data] of on(socket, 'message', { signal, close: ['close'] }))
+        yield* String(data).split('\n').map(parseItem)
+    } catch (error) {
+      throw new NoAgent(`cannot stream events from ${this.place}: ${causeText(error as Error)}`)
+    } finally {
+      // Ending a handshake emits an error.
+      socket.on('error', () => {}).terminate()
+    }
   }
 
-  notSkeinError(why: string): NoAgent {
-    return new NoAgent(`${this.place} is not a skein management server: ${why}`)
+  protected open(path: string, options: RequestOptions): ClientRequest {
+    const { request } = this.place.startsWith('https:') ? https : http
+    const headers = { ...this.#login, ...(options.headers as object) }
+    return request(`${this.place}${path}`, { ...options, headers, ca: this.#ca })
   }
 
-  #tokenText(): string {
-    const howToPass = 'with --token-file <path>, or in SKEIN_TOKEN; nothing changed'
-    if (this.#token === undefined) return `${this.place} requires a token: pass it ${howToPass}`
-    return `${this.place} rejected the token; pass the right one ${howToPass}`
+  protected connectionError(error: Error): NoAgent {
+    return new NoAgent(`${this.place} cannot be reached: ${causeText(error)}`)
   }
 
-  #refusal(status: number | undefined, { error }: Json): OperatorError {
-    const { code, message } = (error ?? {}) as Json
-    if (typeof code !== 'string' || typeof message !== 'string')
-      return this.notSkeinError(`it answers with status ${status}`)
-    return new OperatorError(status === 401 ? this.#tokenText() : message, CODES[code] ?? REFUSED)
+  protected timeoutError(timeoutMs: number): NoAgent {
+    const hint = 'the host may be unreachable, or its event loop blocked'
+    return new NoAgent(`${this.place} does not answer within ${timeoutMs} ms: ${hint}`)
+  }
+
+  protected refusal({ statusCode }: IncomingMessage, error: OperatorError): OperatorError {
+    if (statusCode !== 401) return error
+    const what =
+      this.#login.authorization === undefined
+        ? 'requires a token: pass it'
+        : 'rejected the token; pass the right one'
+    const how = 'with --token-file <path>, or in SKEIN_TOKEN; nothing changed'
+    return new OperatorError(`${this.place} ${what} ${how}`, error.code)
   }
 }
-
-const TIMEOUT_HINT = 'the host may be unreachable, or its event loop blocked'
 
 /** Creates a client from the flags and environment. Throws `OperatorError`. */
 export function httpClient(
   url: string,
   fileTokens: readonly string[] | undefined,
   caFile?: string,
-): HttpClient {
+): AgentClient {
   const base = URL.canParse(url) ? new URL(url) : undefined
   // This message omits the URL, because it contains a secret.
   if (base?.password) throw wrongUsage('the URL contains a password; use --token-file <path> or SKEIN_TOKEN')
@@ -145,23 +114,6 @@ function validToken(token: string, source: string): string {
   throw wrongUsage(`${source} is not a valid token: expected one line of printable ASCII without spaces`)
 }
 
-/** Reads the body, up to `replyBytesMax`. */
-async function textOf(response: IncomingMessage): Promise<string> {
-  const body = await readAtMost(response, CONTROL_LIMITS.replyBytesMax)
-  if (body === undefined) throw new Error('the response exceeds the size limit')
-  return body.toString()
-}
-
-/** Returns undefined unless the text is a JSON object. */
-function parse(text: string, isExact: boolean): Json | undefined {
-  try {
-    const value = JSON.parse(text, isExact ? undefined : printable) as unknown
-    return typeof value === 'object' && value !== null ? (value as Json) : undefined
-  } catch {
-    return undefined
-  }
-}
-
 const UNTRUSTED = 'its certificate is signed by an untrusted CA; pass the CA with --ca-file <path>'
 
 const CAUSES: Readonly<Record<string, string>> = {
@@ -177,6 +129,6 @@ const CAUSES: Readonly<Record<string, string>> = {
   DEPTH_ZERO_SELF_SIGNED_CERT: UNTRUSTED,
 }
 
-export function causeText({ code, message }: NodeJS.ErrnoException): string {
+function causeText({ code, message }: NodeJS.ErrnoException): string {
   return CAUSES[code ?? ''] ?? (message === '' ? (code ?? 'unknown') : message)
 }

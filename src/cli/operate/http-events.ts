@@ -1,83 +1,132 @@
-/** Reads a management server's event stream over a WebSocket. */
+/** Follows a node: reads its events in batches, and polls its state, because some changes emit no event. */
 import { setTimeout as sleep } from 'node:timers/promises'
-import WebSocket from 'ws'
+import type { Closed, ShellEventType } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../membership/model/model.js'
-import { printable } from '../../operate/control-socket/client.js'
-import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
-import type { EventJson } from '../../operate/control-socket/protocol.js'
-import { causeText, type HttpClient } from './http-client.js'
-import { NoAgent } from './operator-error.js'
+import type { AgentClient } from './agent-client.js'
+import { NOT_JOINED, type OperatorError } from './operator-error.js'
 
 /** Events within this window form one batch. */
 const BATCH_WINDOW_MS = 100
+/** The code with which a node ends the stream of a subscriber that has fallen behind. */
+const TOO_SLOW = 1013
 
-export interface EventBatch {
-  /** The initial snapshot. Only the first batch has it. */
-  readonly state?: ClusterState
-  readonly received: readonly EventJson[]
-  /** The stream has ended. */
-  readonly isOver: boolean
+/** As `skein agent --json` prints it. `at`: milliseconds since 1970, by the clock of the node. */
+export type EventJson = { readonly at: number; readonly type: ShellEventType } & Readonly<
+  Record<string, unknown>
+>
+
+export interface Watched {
+  /** Present in the first item, and whenever the state has changed. */
+  readonly state?: ClusterState | undefined
+  readonly events: readonly EventJson[]
+  /** The reader was too slow, and has missed some events. */
+  readonly hasGap?: boolean
+  /** The close reason, in the last item. A killed node sends none. */
+  readonly closed?: Closed
 }
 
-export class HttpEvents {
-  readonly #socket: WebSocket
+export const GAP_TEXT = 'some events were missed'
+
+/** Yields the current state, then changes and events until the node stops. Rejects if `signal` aborts. */
+export async function* follow(client: AgentClient, signal?: AbortSignal): AsyncGenerator<Watched, void> {
+  // Unlike a subscription, this request fails while the node rejoins. Its errors are also more specific.
+  await client.state(undefined, signal)
+  const stream = new EventStream(client, signal)
+  let answeredMs = performance.now()
+  let shown = ''
+  try {
+    for (;;) {
+      const batch = await stream.next(client.polling.everyMs)
+      const closed = batch?.events.find(({ type }) => type === 'closed') as Closed | undefined
+      if (closed !== undefined) return yield { ...batch!, closed }
+      signal?.throwIfAborted()
+      if (batch === undefined) return
+      const state = batch.state ?? (await poll(client, answeredMs, signal))
+      if (state !== undefined) answeredMs = performance.now()
+      const text = state === undefined ? shown : JSON.stringify(state)
+      if (text !== shown || batch.events.length > 0 || batch.hasGap)
+        yield { ...batch, state: text === shown ? undefined : state }
+      shown = text
+    }
+  } finally {
+    stream.close()
+  }
+}
+
+/** Returns no state on a temporary failure: the node may be busy, or about to send its close reason. */
+async function poll(
+  client: AgentClient,
+  answeredMs: number,
+  signal?: AbortSignal,
+): Promise<ClusterState | undefined> {
+  try {
+    return await client.state(client.polling.path, signal)
+  } catch (error) {
+    // A rejoining node may refuse the request, but keeps sending events.
+    const isRejoining = (error as OperatorError).code === NOT_JOINED
+    if (isRejoining || performance.now() - answeredMs < client.polling.silenceMaxMs) return undefined
+    throw error
+  }
+}
+
+/** Reads a node's events as they arrive, and hands them out in batches. */
+class EventStream {
+  readonly #stop = new AbortController()
   #snapshot: ClusterState | undefined
-  #received: EventJson[] = []
-  #fault: Error | undefined
+  #events: EventJson[] = []
+  #hasBegun = false
+  #hasGap = false
+  #isOver = false
+  #fault: unknown
   #wake = () => {}
 
-  constructor(client: HttpClient, signal: AbortSignal | undefined) {
-    const url = `${client.place.replace(/^http/, 'ws')}/events?format=lines`
-    this.#socket = new WebSocket(url, {
-      headers: client.headers,
-      ca: client.ca,
-      handshakeTimeout: CONTROL_LIMITS.answerTimeoutMs,
-      maxPayload: CONTROL_LIMITS.replyBytesMax,
-    })
-    this.#socket.on('message', (data) => {
-      for (const line of String(data).split('\n')) this.#receiveLine(line)
-    })
-    this.#socket.on('error', (error) => {
-      this.#fault ??= new NoAgent(`cannot stream events from ${client.place}: ${causeText(error)}`)
-    })
-    this.#socket.on('close', () => this.#wake())
-    signal?.addEventListener('abort', () => this.#socket.terminate(), { once: true })
+  constructor(client: AgentClient, signal: AbortSignal | undefined) {
+    signal?.throwIfAborted()
+    signal?.addEventListener('abort', () => this.close(), { once: true })
+    void this.#receive(client)
   }
 
   /**
-   * Returns the next batch, which is empty after `withinMs` without events. Rejects if the connection failed.
+   * Returns the snapshot first. A later batch is empty after `withinMs` without events, and undefined once the
+   * stream has ended. Rejects if the connection failed.
    */
-  async next(withinMs: number): Promise<EventBatch> {
-    if (this.#received.length === 0 && !this.isOver) await this.#nextActivity(withinMs)
+  async next(withinMs: number): Promise<Watched | undefined> {
+    while (!this.#hasBegun && !this.#isOver) await this.#nextActivity(withinMs)
     const state = this.#snapshot
     this.#snapshot = undefined
-    if (state !== undefined) return { state, received: [], isOver: false }
-    if (!this.isOver) await sleep(BATCH_WINDOW_MS)
-    const received = this.#received
-    this.#received = []
-    if (received.length === 0 && this.#fault !== undefined) throw this.#fault
-    return { received, isOver: this.isOver && received.length === 0 }
-  }
-
-  /** True if events are buffered. */
-  get hasMore(): boolean {
-    return this.#received.length > 0
+    if (state !== undefined) return { state, events: [] }
+    if (this.#events.length === 0 && !this.#isOver) await this.#nextActivity(withinMs)
+    if (!this.#isOver) await sleep(BATCH_WINDOW_MS)
+    const batch = { events: this.#events, hasGap: this.#hasGap }
+    this.#events = []
+    this.#hasGap = false
+    if (batch.events.length > 0 || !this.#isOver) return batch
+    if (this.#fault !== undefined) throw this.#fault
+    return undefined
   }
 
   close(): void {
-    this.#socket.terminate()
+    this.#stop.abort()
   }
 
-  #receiveLine(text: string): void {
-    let item: EventJson | { readonly type: 'snapshot'; readonly state: ClusterState }
+  /** Subscribes again if the node has dropped this reader for being slow, so the node keeps no queue. */
+  async #receive(client: AgentClient): Promise<void> {
     try {
-      item = JSON.parse(text, printable) as typeof item
-    } catch {
-      this.#fault = new NoAgent('the server sent an event that is not JSON')
-      return this.#socket.terminate()
+      for (let isWanted = true; isWanted; ) {
+        isWanted = false
+        for await (const item of client.events(this.#stop.signal)) {
+          if (item['type'] === undefined) isWanted = item['code'] === TOO_SLOW
+          else if (item['type'] !== 'snapshot') this.#events.push(item as EventJson)
+          else if (this.#hasBegun) this.#hasGap = true
+          else this.#snapshot = item['state'] as ClusterState
+          this.#hasBegun = true
+          this.#wake()
+        }
+      }
+    } catch (error) {
+      this.#fault = error
     }
-    if (item.type === 'snapshot') this.#snapshot = item.state as ClusterState
-    else this.#received.push(item)
+    this.#isOver = true
     this.#wake()
   }
 
@@ -89,10 +138,5 @@ export class HttpEvents {
         resolve()
       }
     })
-  }
-
-  /** True once the connection has closed. Events may still be buffered. */
-  get isOver(): boolean {
-    return this.#socket.readyState === WebSocket.CLOSED
   }
 }

@@ -30,7 +30,7 @@ async function leave(name: string | undefined, flags: LeaveFlags, print: Print):
   const client = await connectAgent(flags)
   const { who } = client
   if (who?.status === 'starting' && name === undefined) {
-    await client.ask({ cmd: 'leave' })
+    await client.request('/control/leave', {})
     print(flags.json ? JSON.stringify({ left: null }) : `${who.nodeId} has not joined yet, and stops trying`)
     return
   }
@@ -52,7 +52,7 @@ async function departure(client: AgentClient, name: string | undefined, timeoutM
       if (member === undefined) {
         member = name === undefined ? view.self : namedMember(view.members, name)
         // Subscribe first: the only member of a cluster would exit before a later subscription started.
-        await client.ask({ cmd: 'leave', node: member.uid })
+        await client.request('/cluster/leave', { node: member.uid })
       } else if (isGone(member, view)) return hasLeft(member, view)
     }
   } catch (error) {

@@ -27,8 +27,7 @@ export function membersCommand(): Command {
 async function members(_: string | undefined, flags: MembersFlags, print: Print): Promise<void> {
   const client = await connectAgent(flags)
   if (flags.watch !== true) {
-    const { state } = await client.ask({ cmd: 'state' })
-    const view = membersView(state!)
+    const view = membersView(await client.state())
     if (flags.json) print(jsonLine(view))
     else printTable(view, print)
   } else if (flags.json) await watch(client, (view) => print(jsonLine(view)))

@@ -21,8 +21,8 @@ async function units(
   print: (line: string) => void,
 ): Promise<void> {
   const client = await connectAgent(flags)
-  const { ownership } = await client.ask({ cmd: 'units', prefix })
-  print(flags.json ? JSON.stringify(ownership) : ownershipText(ownership!))
+  const ownership = await client.units(prefix)
+  print(flags.json ? JSON.stringify(ownership) : ownershipText(ownership))
 }
 
 function ownershipText(ownership: Ownership): string {

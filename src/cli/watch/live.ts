@@ -2,11 +2,11 @@
 
 import { emitKeypressEvents, type Key as Pressed } from 'node:readline'
 import { setTimeout as sleep } from 'node:timers/promises'
-import type { WatchedEvents } from '../../operate/control-socket/protocol.js'
 import { wallClockMs } from '../agent-lines.js'
 import { ENDING_SIGNALS, EXIT } from '../exit.js'
 import type { AgentClient } from '../operate/agent-client.js'
 import { disconnectedError } from '../operate/connect.js'
+import { type EventJson, follow, GAP_TEXT } from '../operate/http-events.js'
 import { membersLines } from '../operate/members-table.js'
 import { membersView } from '../operate/members-view.js'
 import { painter, wantsColours } from '../style.js'
@@ -29,8 +29,8 @@ export async function watchLive(client: AgentClient, print: (line: string) => vo
   const polling = new AbortController()
   void pollExplanation(client, page, polling.signal)
   try {
-    for await (const { state, happened, closed } of client.follow()) {
-      if (happened !== undefined) page.happened(happened)
+    for await (const { state, events, hasGap = false, closed } of follow(client)) {
+      if (events.length > 0 || hasGap) page.happened(events, hasGap)
       // A node that has left has no members, so keep its last view.
       if (state !== undefined && state.members.length > 0) page.saw({ view: membersView(state) })
       if (closed === undefined) continue
@@ -49,8 +49,8 @@ async function pollExplanation(client: AgentClient, page: LivePage, signal: Abor
   let members = 0
   while (!signal.aborted) {
     try {
-      const { explanation } = await client.ask({ cmd: 'explain' })
-      members = explanation!.members.length
+      const explanation = await client.explain()
+      members = explanation.members.length
       page.saw({ explanation, fault: undefined })
     } catch (error) {
       page.saw({ fault: (error as Error).message })
@@ -91,12 +91,11 @@ class LivePage {
   }
 
   /** Appends events, except those at debug level. */
-  happened({ events, missed }: WatchedEvents): void {
+  happened(events: readonly EventJson[], hasGap: boolean): void {
     const lines = events.map((event) => ({ atMs: event.at, ...receivedText(event) }))
-    const gap: EventLine[] =
-      missed === 0
-        ? []
-        : [{ atMs: lines[0]!.atMs, level: 'warn', text: `${missed} earlier event(s) were missed` }]
+    const gap: EventLine[] = hasGap
+      ? [{ atMs: lines[0]?.atMs ?? wallClockMs(), level: 'warn', text: GAP_TEXT }]
+      : []
     this.#events = [...this.#events, ...gap, ...lines.filter(({ level }) => level !== 'debug')].slice(
       -EVENTS_MAX,
     )

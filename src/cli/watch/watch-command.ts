@@ -1,8 +1,8 @@
 /** `skein watch`: follows a cluster live. */
 import type { Command } from 'commander'
-import type { EventJson } from '../../operate/control-socket/protocol.js'
 import { logLine } from '../agent-lines.js'
 import { connectAgent, disconnectedError } from '../operate/connect.js'
+import { type EventJson, follow, GAP_TEXT } from '../operate/http-events.js'
 import { type OperatorFlags, operatorCommand } from '../operate/operator-command.js'
 import { isLive } from '../style.js'
 import { receivedText } from './event-lines.js'
@@ -25,10 +25,9 @@ async function watch(
   if (!flags.json && isLive(process.stdout)) return watchLive(client, print)
   const line = (event: EventJson) =>
     flags.json ? JSON.stringify(event) : logLine(event.at, receivedText(event))
-  for await (const { happened, closed } of client.follow()) {
-    if (happened !== undefined && happened.missed > 0)
-      process.stderr.write(`${happened.missed} earlier event(s) were missed\n`)
-    for (const event of happened?.events ?? []) print(line(event))
+  for await (const { events, hasGap, closed } of follow(client)) {
+    if (hasGap) process.stderr.write(`${GAP_TEXT}\n`)
+    for (const event of events) print(line(event))
     if (closed !== undefined) return
   }
   throw disconnectedError(client)

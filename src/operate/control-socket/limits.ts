@@ -1,18 +1,7 @@
-/** The limits of the control socket. */
+/** The limits of the operator's commands. The server of a control socket also has `MANAGEMENT_LIMITS`. */
 export const CONTROL_LIMITS = {
-  /** Fits a page of an import that ends with the longest entity. */
-  requestBytesMax: 16 * 1024 * 1024,
   /** Fits the explanation of 12,288 members with 100 observers each. */
   replyBytesMax: 64 * 1024 * 1024,
-  connectionsMax: 32,
-  /** How long a client may send nothing, or leave a reply unread. */
-  idleMs: 10_000,
-  /** How long a client has to read the final reply. */
-  lingerMs: 1000,
-  /** How often a watched view is compared with what was sent last. */
-  watchIntervalMs: 200,
-  /** Events buffered for a slow client. Older ones are dropped and counted. */
-  watchedEventsMax: 1000,
   /** How often recorded heartbeats are sent. */
   recordIntervalMs: 200,
   /**
@@ -31,18 +20,3 @@ export const CONTROL_LIMITS = {
   /** The client's timeout for entities. The node waits up to 60 s for a shard that moves. */
   entityTimeoutMs: 70_000,
 } as const
-
-/** The server's limits, which tests override. */
-export type ServerLimits = Readonly<
-  Record<
-    | 'requestBytesMax'
-    | 'connectionsMax'
-    | 'idleMs'
-    | 'lingerMs'
-    | 'watchIntervalMs'
-    | 'watchedEventsMax'
-    | 'recordIntervalMs'
-    | 'recordedEventsMax',
-    number
-  >
->

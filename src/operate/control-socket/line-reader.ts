@@ -40,9 +40,4 @@ export class LineReader {
   get isTooLong(): boolean {
     return this.#headBytes > this.#lineBytesMax
   }
-
-  /** True while a line has begun and not ended. */
-  get isWithinLine(): boolean {
-    return this.#headBytes > 0
-  }
 }

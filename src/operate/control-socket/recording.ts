@@ -1,7 +1,19 @@
 /** Batches a node's received heartbeats for one recording client. */
+import type { Uid } from '../../base/address.js'
 import type { BeatEvent } from '../../cluster/diagnostics/heartbeat-recorder.js'
 import type { Membership } from '../../cluster/membership.js'
-import type { RecordedBeats } from './protocol.js'
+
+export interface RecordedBeats {
+  /** NodeId of this node. */
+  readonly observer: string
+  /** The heartbeat interval that the observer requests. */
+  readonly intervalMs: number
+  /** The nodeIds of the heartbeat senders, by uid. */
+  readonly subjects: Readonly<Record<Uid, string>>
+  readonly events: readonly BeatEvent[]
+  /** The number of events dropped because the client was slow. */
+  readonly missed: number
+}
 
 export interface RecordingLimits {
   readonly recordIntervalMs: number

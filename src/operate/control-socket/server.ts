@@ -1,14 +1,8 @@
 /** The control socket of a node: a Unix socket that only its owner can open, or a named pipe on Windows. */
-import { createServer } from 'node:net'
 import { optionsCheck } from '../../base/options/argument.js'
-import type { Closed } from '../../cluster/events/events.js'
 import type { Membership } from '../../cluster/membership.js'
 import { checkMember } from './check-member.js'
-import type { Controlled } from './commands.js'
-import { ControlConnection } from './connection.js'
-import { CONTROL_LIMITS, type ServerLimits } from './limits.js'
-import { Outsider } from './outsider.js'
-import { bindPrivately, freshSocketPath, sweepFor, unbind } from './socket-file.js'
+import { type Controlled, controlledMember } from './commands.js'
 
 export interface ControlSocket {
   readonly path: string
@@ -41,57 +35,16 @@ export async function serveControl(
   options: ControlOptions = {},
 ): Promise<ControlSocket> {
   options = checkOptionNames(options)
-  const { cluster: name } = checkMember(cluster, NEEDS_A_CLUSTER).state
-  const outsider = new Outsider(cluster, { hasStarted: true })
-  const socket = await openControl(
-    {
-      name: { cluster: name, nodeId: cluster.self.nodeId },
-      cluster: () => cluster,
-      outsider: () => outsider,
-      // The client observes the outcome in the cluster state.
-      leave: () => void cluster.leave().catch(() => {}),
-    },
-    options.path,
-  )
-  void cluster.closed.then((closed) => socket.closeWith(closed))
+  const controlled = controlledMember(checkMember(cluster, NEEDS_A_CLUSTER))
+  const socket = await openControl(controlled, options.path)
+  void cluster.closed.then(() => socket.close())
   return socket
 }
 
-export interface OpenedControl extends ControlSocket {
-  /** Sends the close reason to subscribers, then closes. */
-  closeWith(closed: Closed): void
-}
-
-/** Like `serveControl`, but also works before the node has joined. */
-export async function openControl(
-  controlled: Controlled,
-  path: string | undefined,
-  limits: ServerLimits = CONTROL_LIMITS,
-): Promise<OpenedControl> {
-  const connections = new Set<ControlConnection>()
-  const server = createServer({ allowHalfOpen: true }, (socket) => {
-    const connection = new ControlConnection(socket, controlled, limits)
-    if (connections.size >= limits.connectionsMax) {
-      connection.refuse('ERR_TOO_MANY_CONNECTIONS', `${connections.size} connections are open; close one`)
-      return
-    }
-    connections.add(connection)
-    socket.once('close', () => connections.delete(connection))
-  })
-  server.unref()
-  // Refused connections linger to receive their error, so they need a limit too.
-  server.maxConnections = 2 * limits.connectionsMax
-  const bound = await bindPrivately(server, path ?? freshSocketPath(controlled.name.nodeId))
-  if (path === undefined) await sweepFor(controlled.name.nodeId)
-  const close = (endAll: (connection: ControlConnection) => void) => {
-    if (!server.listening) return
-    unbind(bound)
-    server.close()
-    for (const connection of connections) endAll(connection)
-  }
-  return {
-    path: bound.path,
-    close: () => close((connection) => connection.end()),
-    closeWith: (closed) => close((connection) => connection.closeWith(closed)),
-  }
+/** Like `serveControl`, but also works before the node has joined. The caller must close the socket. */
+export async function openControl(controlled: Controlled, path: string | undefined): Promise<ControlSocket> {
+  // A program without a control socket does not load the HTTP server.
+  const { serveSocket } = await import('../management/socket.js')
+  const socket = await serveSocket(controlled, path)
+  return { path: socket.path, close: socket.close }
 }

@@ -211,7 +211,7 @@ function labelOf(nodeId: string, folder: string): string {
 }
 
 // On Windows, the control socket is a named pipe, and a marker file at the socket path holds its name. Only
-// the owner and administrators can write to the pipe, and the node sends nothing without a request.
+// the owner and administrators can write to the pipe, and the node reveals nothing without a request.
 
 const PREFIX = '\\\\.\\pipe\\skein-'
 const NAME_BYTES = 16

@@ -1,15 +1,14 @@
 /**
- * The endpoint handlers. They run control commands (`control-socket/commands.ts`), map errors to HTTP
+ * The endpoint handlers. They run the operator's commands (`control-socket/commands.ts`), map errors to HTTP
  * statuses, and briefly cache expensive responses.
  */
 
-import { isSkeinError } from '../../base/errors.js'
 import { ENDED, whyNotReady } from '../../cluster/diagnostics/health.js'
 import type { Membership } from '../../cluster/membership.js'
 import { findMember } from '../../cluster/messaging/member-lookup.js'
 import type { ClusterState } from '../../membership/model/model.js'
-import { answer, answerEntities, answerUnits, type Controlled } from '../control-socket/commands.js'
-import type { ControlAnswer, ControlCommand, ControlRefusal } from '../control-socket/protocol.js'
+import { type Controlled, down, failureOf, found, leave, requireJoined } from '../control-socket/commands.js'
+import { type EntityRequest, executeEntityRequest } from '../control-socket/entities.js'
 import { type ErrorCode, json, jsonText, type Reply, refusal } from './exchange.js'
 import type { Metrics } from './metrics.js'
 
@@ -33,22 +32,19 @@ const REFUSALS: Readonly<Record<string, readonly [status: number, code: ErrorCod
   ERR_NOT_JOINED: [503, 'notJoined'],
   ERR_SKEIN_NOT_MEMBER: [404, 'notFound'],
   ERR_SKEIN_CLOSED: [503, 'closed'],
-  ERR_INVALID_ARGUMENT: [400, 'invalidArgument'],
   ERR_SKEIN_BUSY: [429, 'tooManyRequests'],
   ERR_REACHABLE: [409, 'reachable'],
   ERR_NOT_WAITING: [409, 'notWaiting'],
   ERR_SKEIN_INVALID_OPTION: [400, 'invalidArgument'],
 }
 
+const SHARD_FAILED = [502, 'shardFailed'] as const
+const INTERNAL = [500, 'unknown'] as const
+
 const NO_BOOTSTRAP = refusal(501, 'notInstalled', 'this node was started without a bootstrap')
 
 /** A member's reason can quote the errors of its storage, its units or its discovery. */
 const REASON_WITHHELD = 'send a token of this server to see the reason'
-
-function refusalOf({ code, message }: Pick<ControlRefusal, 'code' | 'message'>): Reply {
-  const [status, name] = REFUSALS[code] ?? [500, 'unknown']
-  return refusal(status, name, message)
-}
 
 export class Answers {
   readonly #controlled: Controlled
@@ -95,35 +91,34 @@ export class Answers {
 
   members(): Reply {
     const text = this.#isOutside ? undefined : this.stateText()
-    return text === undefined ? this.#runCommand({ cmd: 'state' }, ({ state }) => state) : jsonText(200, text)
+    return text === undefined ? this.#read(({ state }) => state) : jsonText(200, text)
   }
 
   member(node: string): Reply {
-    return this.#runCommand({ cmd: 'state' }, ({ state }) => findMember(state!.members, node))
+    return this.#read(({ state }) => findMember(state.members, node))
   }
 
   explain(): Reply {
-    return this.cached('explain', () =>
-      this.#runCommand({ cmd: 'explain' }, ({ explanation }) => explanation),
-    )
+    return this.cached('explain', () => this.#read((cluster) => cluster.explain()))
   }
 
   peers(): Reply {
-    return this.cached('peers', () => this.#runCommand({ cmd: 'peers' }, ({ peers }) => ({ peers })))
+    return this.cached('peers', () => this.#read((cluster) => ({ peers: cluster.peers() })))
   }
 
   /** `own` holds the management server's counters. */
   counters(own: Readonly<Record<string, number>>): Reply {
     const named = Object.entries(own).map(([name, count]) => [`management.${name}`, count])
-    return this.#runCommand({ cmd: 'counters' }, ({ counters }) => ({
-      counters: { ...counters, ...Object.fromEntries(named) },
-    }))
+    return this.#read((cluster) => ({ counters: { ...cluster.counters(), ...Object.fromEntries(named) } }))
   }
 
   units(prefix: string): Promise<Reply> {
     const query = async () => {
-      const replied = await answerUnits(this.#controlled, { id: 0, prefix })
-      return replied.ok ? json(200, replied.ownership) : refusalOf(replied)
+      try {
+        return json(200, await requireJoined(this.#controlled).operator.ownership({ prefix }))
+      } catch (error) {
+        return this.refusalOf(error)
+      }
     }
     return prefix === '' ? this.cached('units', query) : query()
   }
@@ -142,37 +137,36 @@ export class Answers {
   }
 
   async entities(request: object): Promise<Reply> {
-    const replied = await answerEntities(this.#controlled, { id: 0, request })
-    if (replied.ok)
-      return {
-        ...json(200, replied.result),
-        logged: JSON.stringify({ ...request, entities: replied.result?.count }),
-      }
-    const isOfShard = replied.code.startsWith('ERR_SKEIN_') && !(replied.code in REFUSALS)
-    return isOfShard ? refusal(502, 'shardFailed', replied.message) : refusalOf(replied)
+    try {
+      const result = await executeEntityRequest(
+        requireJoined(this.#controlled).operator,
+        request as EntityRequest,
+      )
+      return { ...json(200, result), logged: JSON.stringify({ ...request, entities: result.count }) }
+    } catch (error) {
+      return this.refusalOf(error, true)
+    }
   }
 
   decisions(): Reply {
-    return this.cached('decide', () =>
-      this.#runCommand({ cmd: 'decide' }, ({ decisions }) => ({ decisions })),
-    )
+    return this.cached('decide', () => this.#read(({ operator }) => ({ decisions: operator.whatIf() })))
   }
 
   down(node: string, onlyUnreachable: boolean): Reply {
-    return this.#runCommand({ cmd: 'down', node, onlyUnreachable }, () => ({ accepted: true }), 202)
+    return this.accept(() => down(this.#controlled, node, onlyUnreachable))
   }
 
   leave(node: string): Reply {
-    return this.#runCommand({ cmd: 'leave', node }, () => ({ accepted: true }), 202)
+    return this.accept(() => leave(this.#controlled, node))
   }
 
   found(): Reply {
     this.#cache.clear()
-    return this.#runCommand({ cmd: 'found' }, () => ({ accepted: true }), 202)
+    return this.accept(() => found(this.#controlled))
   }
 
   goOnWithout(nodes: readonly string[]): Reply {
-    return this.#runCommand({ cmd: 'goOnWithout', nodes }, () => ({ accepted: true }), 202)
+    return this.accept(() => requireJoined(this.#controlled).goOnWithout(nodes))
   }
 
   join(seeds: readonly string[]): Reply {
@@ -230,15 +224,31 @@ export class Answers {
     return why === undefined ? what : `${what}: ${why}`
   }
 
-  #runCommand(command: ControlCommand, toBody: (answer: ControlAnswer) => unknown, status = 200): Reply {
-    const replied = answer(this.#controlled, { id: 0, ...command })
-    if (!replied.ok) return refusalOf(replied)
+  #read(view: (cluster: Membership) => unknown): Reply {
+    let body: unknown
     try {
-      return json(status, toBody(replied))
+      body = view(requireJoined(this.#controlled))
     } catch (error) {
-      if (isSkeinError(error)) return refusalOf(error)
-      throw error
+      return this.refusalOf(error)
     }
+    return json(200, body)
+  }
+
+  /** Runs a command that starts a change. */
+  accept(command: () => void): Reply {
+    try {
+      command()
+      return json(202, { accepted: true })
+    } catch (error) {
+      return this.refusalOf(error)
+    }
+  }
+
+  /** With `isOfShard`, any other `SkeinError` comes from the owner of a shard. */
+  protected refusalOf(error: unknown, isOfShard = false): Reply {
+    const { code, message } = failureOf(error)
+    const other = isOfShard && code.startsWith('ERR_SKEIN_') ? SHARD_FAILED : INTERNAL
+    return refusal(...(REFUSALS[code] ?? other), message)
   }
 
   protected cached<R extends Reply | Promise<Reply>>(name: string, make: () => R): R {

@@ -53,6 +53,8 @@ export interface Subscription {
   readonly types: ReadonlySet<string> | undefined
   /** `webSocketLines` sends each batch as one message, with one event per line. */
   readonly medium: 'webSocket' | 'webSocketLines' | 'eventStream'
+  /** Serves the subscriber something other than the node's events. */
+  readonly feed?: { add(subscriber: object): void; remove(subscriber: object): void }
 }
 
 export type Outcome =

@@ -18,7 +18,9 @@ import { HEALTH, type TokenAuth } from './token-auth.js'
 export interface RouterParts {
   readonly allowedHosts: AllowedHosts
   readonly answers: Answers
-  readonly auth: TokenAuth
+  readonly auth: Pick<TokenAuth, keyof TokenAuth>
+  /** Routes that only this server has. They have no parameters. */
+  readonly ownRoutes?: Readonly<Record<string, Route>>
   readonly files: Files
   readonly feed: SharedEventFeed
   readonly limits: ManagementLimits
@@ -39,6 +41,7 @@ interface Found {
 
 export class RequestRouter {
   readonly #parts: RouterParts
+  readonly #routes: Readonly<Record<string, Route>>
   readonly #rate: RequestRate
   /** Limits warnings to one per second. */
   readonly #warningRate = new RequestRate(1, 1)
@@ -49,6 +52,7 @@ export class RequestRouter {
     this.#parts = parts
     const { requestsPerSecondMax, remotesMax } = parts.limits
     this.#rate = new RequestRate(requestsPerSecondMax, remotesMax)
+    this.#routes = { ...ROUTES, ...parts.ownRoutes }
   }
 
   /** For the hosts, whose callbacks must not throw. */
@@ -97,13 +101,15 @@ export class RequestRouter {
 
   /** Sends a snapshot to a new subscriber, and adds it to the feed. */
   admit(subscriber: Subscriber): void {
+    if (subscriber.subscription.feed !== undefined) return subscriber.subscription.feed.add(subscriber)
     const { answers, feed } = this.#parts
     const snapshot = `{"at":${wallClockMs()},"type":"snapshot","state":${answers.stateText()}}`
     feed.add(subscriber, answers.cluster!.self.uid, snapshot)
   }
 
   dismiss(subscriber: Subscriber): void {
-    this.#parts.feed.remove(subscriber)
+    const { feed = this.#parts.feed } = subscriber.subscription
+    feed.remove(subscriber)
   }
 
   #route(request: Request): Outcome {
@@ -120,7 +126,7 @@ export class RequestRouter {
     }
     const foreign = this.#parts.allowedHosts.foreignName(request.headers.host)
     if (foreign !== undefined) return { reply: this.#refuseName(foreign.slice(0, 254), remote) }
-    const found = find(path)
+    const found = find(this.#routes, path)
     if (found === undefined) return { reply: refusal(404, 'notFound', 'no such path') }
     const unserved = this.#parts.answers.unserved(path)
     if (unserved !== undefined) return { reply: unserved }
@@ -202,8 +208,8 @@ export class RequestRouter {
   }
 }
 
-function find(path: string): Found | undefined {
-  const route = Object.hasOwn(ROUTES, path) && !path.includes('{') ? ROUTES[path] : undefined
+function find(routes: Readonly<Record<string, Route>>, path: string): Found | undefined {
+  const route = Object.hasOwn(routes, path) && !path.includes('{') ? routes[path] : undefined
   if (route !== undefined) return { route, parameter: '' }
   for (const { prefix, route } of WITH_PARAMETER) {
     if (!path.startsWith(prefix) || path.length === prefix.length) continue

@@ -102,7 +102,7 @@ export interface Route {
   readonly POST?: (answers: Answers, body: string) => Reply | Promise<Reply>
 }
 
-function getRoute(handler: (context: RouteContext) => Reply | Promise<Reply>): Route {
+export function getRoute(handler: (context: RouteContext) => Reply | Promise<Reply>): Route {
   return { GET: (context) => ({ reply: handler(context) }) }
 }
 

@@ -11,8 +11,7 @@ import { type ObservedTransport, observedOf } from '../../messaging/observed/obs
 import { isBeyondLoopback } from '../../transport/open-listener.js'
 import type { CertificateOptions } from '../../transport/transport.js'
 import { checkMember } from '../control-socket/check-member.js'
-import type { Controlled } from '../control-socket/commands.js'
-import { Outsider } from '../control-socket/outsider.js'
+import { type Controlled, controlledMember } from '../control-socket/commands.js'
 import { AllowedHosts, plainName } from './allowed-hosts.js'
 import { Answers, type ManagementExtras } from './answers.js'
 import { ErrorBoundary } from './error-boundary.js'
@@ -86,17 +85,7 @@ export async function serveTransport(
 }
 
 async function serveMember(cluster: Membership, options: ManagementOptions): Promise<ManagementServer> {
-  const outsider = new Outsider(cluster, { hasStarted: true })
-  const server = await openManagement(
-    {
-      name: { cluster: cluster.state.cluster, nodeId: cluster.self.nodeId },
-      cluster: () => cluster,
-      outsider: () => outsider,
-      // The client observes the outcome in the cluster state.
-      leave: () => void cluster.leave().catch(() => {}),
-    },
-    options,
-  )
+  const server = await openManagement(controlledMember(cluster), options)
   void cluster.closed.then(() => server.close())
   return server
 }

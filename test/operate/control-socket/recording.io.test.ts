@@ -1,10 +1,9 @@
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import type { BeatEvent, BeatListener } from '../../../src/cluster/diagnostics/heartbeat-recorder.js'
 import type { Membership } from '../../../src/cluster/membership.js'
-import { record } from '../../../src/operate/control-socket/client.js'
 import { aMember, aState } from '../../support/members.js'
 import { waitFor } from '../../support/wait.js'
-import { ControlServers, request } from './support.js'
+import { ControlServers } from './support.js'
 
 let controls: ControlServers
 
@@ -45,7 +44,7 @@ class Beating {
 it('sends heartbeats in batches with member names, until the client disconnects', async () => {
   const node = new Beating()
   const control = await controls.open(node.cluster, { recordIntervalMs: 5 })
-  const batches = record(control.path)
+  const batches = control.client.record(new AbortController().signal)
   expect(await batches.next()).toMatchObject({ value: { intervalMs: 250, events: [], missed: 0 } })
   const events = [node.beat(1), node.beat(2)]
   const { uid, nodeId } = aMember(2)
@@ -57,24 +56,23 @@ it('sends heartbeats in batches with member names, until the client disconnects'
 it('counts what a client has not read in time, and keeps the rest', async () => {
   const node = new Beating()
   const control = await controls.open(node.cluster, { recordIntervalMs: 20, recordedEventsMax: 3 })
-  const client = controls.client(control).send(request('record'))
-  await client.reply()
+  const batches = control.client.record(new AbortController().signal)
+  await batches.next()
   for (let sequence = 1; sequence <= 5; sequence++) node.beat(sequence)
-  const reply = await client.reply()
-  expect(reply).toMatchObject({ ok: true, beats: { missed: 2 } })
-  expect(reply.ok && reply.beats?.events).toHaveLength(3)
+  expect((await batches.next()).value).toMatchObject({ missed: 2, events: [{}, {}, {}] })
 })
 
-it('sends the close reason to a recording client', async () => {
+it('ends a recording when the socket closes', async () => {
   const control = await controls.open(new Beating().cluster)
-  const batches = record(control.path)
+  const batches = control.client.record(new AbortController().signal)
   await batches.next()
-  control.closeWith({ reason: 'left', detail: '' })
-  expect(await batches.next()).toMatchObject({ value: { reason: 'left' } })
+  control.close()
   expect(await batches.next()).toMatchObject({ done: true })
 })
 
 it('refuses before the node has joined', async () => {
   const control = await controls.open(undefined)
-  await expect(record(control.path).next()).rejects.toMatchObject({ code: 'ERR_NOT_JOINED' })
+  await expect(control.client.record(new AbortController().signal).next()).rejects.toMatchObject({
+    code: 'ERR_NOT_JOINED',
+  })
 })

@@ -2,9 +2,10 @@
 
 import { existsSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { follow } from '../../../src/cli/operate/http-events.js'
 import { leaveCommand } from '../../../src/cli/operate/leave-command.js'
+import { SocketClient } from '../../../src/cli/operate/socket-client.js'
 import { serveControl } from '../../../src/node/index.js'
-import { ask, follow } from '../../../src/operate/control-socket/client.js'
 import { socketPaths } from '../../../src/operate/control-socket/socket-file.js'
 import { Nodes } from '../../cluster/support.js'
 import { folderForFile } from '../../support/folders.js'
@@ -31,11 +32,12 @@ describe('serveControl', () => {
     const [first] = await nodes.form(2)
     const { path } = await serveControl(first!)
     expect(socketPaths()).toEqual([path])
-    expect(await ask(path, { cmd: 'who' })).toMatchObject({
+    const client = new SocketClient(path)
+    expect(await client.identify()).toMatchObject({
       who: { cluster: nodes.name, nodeId: 'n1', uid: first!.self.uid, status: 'up' },
     })
-    expect((await ask(path, { cmd: 'explain' })).explanation).toMatchObject({ members: [{}, {}] })
-    const items = follow(path)
+    expect(await client.explain()).toMatchObject({ members: [{}, {}] })
+    const items = follow(client)
     await items.next()
     await first!.close()
     await waitFor(() => !existsSync(path))
@@ -46,19 +48,21 @@ describe('serveControl', () => {
 
   it('downs by name, spares a reachable member, and starts a leave', async () => {
     const [first, second, third] = await nodes.form(3)
-    const { path } = await serveControl(first!)
-    await expect(ask(path, { cmd: 'down', node: 'n2', onlyUnreachable: true })).rejects.toMatchObject({
+    const client = new SocketClient((await serveControl(first!)).path)
+    await expect(
+      client.request('/cluster/down', { node: 'n2', onlyUnreachable: true }),
+    ).rejects.toMatchObject({
       code: 'ERR_REACHABLE',
     })
-    await ask(path, { cmd: 'leave', node: 'n3' })
+    await client.request('/cluster/leave', { node: 'n3' })
     expect(await third!.closed).toMatchObject({ reason: 'left' })
     const rejoining = new Promise((resolve) => second!.once('rejoining', resolve))
-    await ask(path, { cmd: 'down', node: 'n2' })
+    await client.request('/cluster/down', { node: 'n2' })
     expect(await rejoining).toMatchObject({ reason: 'downed' })
-    await expect(ask(path, { cmd: 'down', node: 'n7' })).rejects.toMatchObject({
+    await expect(client.request('/cluster/down', { node: 'n7' })).rejects.toMatchObject({
       code: 'ERR_SKEIN_NOT_MEMBER',
     })
-    await ask(path, { cmd: 'leave' })
+    await client.request('/control/leave', {})
     expect(await first!.closed).toMatchObject({ reason: 'left' })
   })
 })

@@ -14,9 +14,9 @@ import {
 } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
-import { ask } from '../../../src/operate/control-socket/client.js'
+import { SocketClient } from '../../../src/cli/operate/socket-client.js'
 import type { Controlled } from '../../../src/operate/control-socket/commands.js'
-import { type OpenedControl, openControl } from '../../../src/operate/control-socket/server.js'
+import { type ControlSocket, openControl } from '../../../src/operate/control-socket/server.js'
 import { controlFolders, faultOf, socketPaths } from '../../../src/operate/control-socket/socket-file.js'
 import { folderForFile } from '../../support/folders.js'
 import { useFolder } from './support.js'
@@ -25,7 +25,7 @@ const OTHER_UID = 12_345
 
 let home: string
 let restore: () => void
-const open: OpenedControl[] = []
+const open: ControlSocket[] = []
 
 beforeEach(() => {
   home = folderForFile()
@@ -37,7 +37,7 @@ afterEach(() => {
   restore()
 })
 
-async function control(path?: string, nodeId = 'n1'): Promise<OpenedControl> {
+async function control(path?: string, nodeId = 'n1'): Promise<ControlSocket> {
   const name = { cluster: 'orders', nodeId }
   const controlled: Controlled = { name, cluster: () => undefined, leave: () => {} }
   const opened = await openControl(controlled, path)
@@ -141,7 +141,7 @@ describe('a socket', () => {
     const path = join(home, 'c')
     await abandoned(path)
     const first = await control(path)
-    expect(await ask(path, { cmd: 'who' })).toMatchObject({ ok: true })
+    expect(await new SocketClient(path).identify()).toMatchObject({ who: { nodeId: 'n1' } })
     await expect(control(path)).rejects.toThrow(/another process is listening at .* choose another path/)
     first.close()
     await control(path)

@@ -6,15 +6,16 @@ import type { Membership } from '../../../src/cluster/membership.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
 import { Nodes, recordingLogger } from '../../cluster/support.js'
 import { waitFor } from '../../support/wait.js'
-import { type HostChoice, requester, Servers, TOKEN } from './support.js'
+import { requester, type Served, Servers, TOKEN } from './support.js'
 
-export function describeAnswers(host: HostChoice): void {
+export function describeAnswers(host: Served): void {
   const nodes = new Nodes('memory')
   const servers = new Servers(host)
   let all: Membership[]
   let first: Membership
   let server: ManagementServer
   const ask = requester(() => server)
+  const testWithOptions = test.skipIf(host === 'socket')
 
   beforeAll(async () => {
     all = await nodes.form(3, { rejoin: false })
@@ -29,7 +30,7 @@ export function describeAnswers(host: HostChoice): void {
     await nodes.end()
   })
 
-  test('is the host that was asked for', () => {
+  testWithOptions('is the host that was asked for', () => {
     expect(server).toMatchObject({ host, url: `http://127.0.0.1:${server.port}` })
   })
 
@@ -76,7 +77,7 @@ export function describeAnswers(host: HostChoice): void {
         expect(await ask(path)).toMatchObject({ status: 404 })
     })
 
-    test('metrics, in a registry of the user where there is one', async () => {
+    testWithOptions('metrics, in a registry of the user where there is one', async () => {
       const registry = new Registry()
       new Counter({ name: 'orders_total', help: 'Orders.', registers: [registry] }).inc()
       const own = await servers.open(first, { options: { registry } })
@@ -106,7 +107,7 @@ export function describeAnswers(host: HostChoice): void {
         headers: { authorization: `Bearer ${TOKEN}`, 'content-type': 'application/json', ...headers },
       })
 
-    test('requires the token', async () => {
+    testWithOptions('requires the token', async () => {
       for (const authorization of ['', 'Bearer', `Bearer ${TOKEN}x`, `Basic ${TOKEN}`, TOKEN])
         expect(await post('/cluster/down', { node: 'n2' }, { authorization })).toMatchObject({
           status: 401,
@@ -138,7 +139,7 @@ export function describeAnswers(host: HostChoice): void {
       expect(first.state.members).toHaveLength(3)
     })
 
-    test('downs a member, starts a leave, and logs the caller', async () => {
+    testWithOptions('downs a member, starts a leave, and logs the caller', async () => {
       const { lines, logger } = recordingLogger()
       server = await servers.open(first, { options: { logger } })
       for (const _ of [1, 2, 3]) await post('/cluster/leave', { node: 'n3' }, { authorization: 'none' })
@@ -166,7 +167,7 @@ export function describeAnswers(host: HostChoice): void {
       expect(first.state.members.every(({ status }) => status === 'up')).toBe(true)
     })
 
-    test('joins seeds only while the node looks for some', async () => {
+    testWithOptions('joins seeds only while the node looks for some', async () => {
       const seeds = ['10.0.0.5:7355']
       expect(await post('/cluster/join', { seeds })).toMatchObject({ status: 409 })
       const asked: unknown[] = []
@@ -179,7 +180,7 @@ export function describeAnswers(host: HostChoice): void {
     })
   })
 
-  test('a joining node is alive, answers bootstrap probes, and has no members', async () => {
+  testWithOptions('a joining node is alive, answers bootstrap probes, and has no members', async () => {
     const contact = (from: string | undefined) => ({ asked: from ?? null })
     server = await servers.open(undefined, { extras: { contact } })
     expect(await ask('/health/alive')).toMatchObject({ status: 200 })

@@ -9,7 +9,7 @@ import type { ManagementServer } from '../../../src/operate/management/server.js
 import { Nodes, recordingLogger } from '../../cluster/support.js'
 import { waitFor } from '../../support/wait.js'
 import { ALLOWED } from './desk.js'
-import { emitAs, type HostChoice, Servers } from './support.js'
+import { emitAs, type Served, Servers } from './support.js'
 
 const STREAM = { accept: 'text/event-stream' }
 const KEY = { 'sec-websocket-version': '13', 'sec-websocket-key': `${'A'.repeat(22)}==` }
@@ -52,7 +52,7 @@ function withState(state: () => object): Membership {
   return Object.defineProperty({ self, closed, operator }, 'state', { get: state }) as Membership
 }
 
-export function describeClients(host: HostChoice): void {
+export function describeClients(host: Served): void {
   const nodes = new Nodes('memory')
   beforeAll(async () => {
     servers = new Servers(host)
@@ -63,11 +63,11 @@ export function describeClients(host: HostChoice): void {
     await servers.end()
     await nodes.end()
   })
-  describe('the header Host', describeNames)
+  describe.skipIf(host === 'socket')('the header Host', describeNames)
   describe('handshakes', describeHandshakes)
   describe('event streams', describeStreams)
   describe('lines', describeLines)
-  describe('an error of the server', describeErrors)
+  describe('an error of the server', () => describeErrors(host))
 }
 
 function describeNames(): void {
@@ -195,8 +195,8 @@ function describeLines(): void {
   })
 }
 
-function describeErrors(): void {
-  test('in a snapshot ends that connection, and is logged', async () => {
+function describeErrors(host: Served): void {
+  test.skipIf(host === 'socket')('in a snapshot ends that connection, and is logged', async () => {
     const { lines, logger } = recordingLogger()
     const broken = withState(() => {
       throw new Error('broken')

@@ -5,9 +5,9 @@ import type { Membership } from '../../../src/cluster/membership.js'
 import type { ManagementServer } from '../../../src/operate/management/server.js'
 import { Nodes } from '../../cluster/support.js'
 import { waitFor } from '../../support/wait.js'
-import { emitAs, type HostChoice, Servers } from './support.js'
+import { emitAs, type Served, Servers } from './support.js'
 
-export function describeEvents(host: HostChoice): void {
+export function describeEvents(host: Served): void {
   const nodes = new Nodes('memory')
   const servers = new Servers(host)
   let node: Membership

@@ -1,6 +1,8 @@
 /** Test helpers: management servers of real nodes, and their clients. */
 import diagnostics from 'node:diagnostics_channel'
-import { connect, type Socket } from 'node:net'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { join } from 'node:path'
 import { WebSocket } from 'ws'
 import { EVENT_CHANNEL } from '../../../src/cluster/events/hub.js'
 import type { Membership } from '../../../src/cluster/membership.js'
@@ -9,10 +11,15 @@ import type { ManagementExtras } from '../../../src/operate/management/answers.j
 import { MANAGEMENT_LIMITS, type ManagementLimits } from '../../../src/operate/management/limits.js'
 import type { ManagementOptions } from '../../../src/operate/management/options.js'
 import { type ManagementServer, openManagement } from '../../../src/operate/management/server.js'
+import { serveSocket } from '../../../src/operate/management/socket.js'
+import { folderForFile } from '../../support/folders.js'
 
 export const TOKEN = 'a token of the test'.replaceAll(' ', '-')
 
 export type HostChoice = 'http' | 'uws'
+
+/** A control socket takes no options and no extras. */
+export type Served = HostChoice | 'socket'
 
 export interface ServerSetting {
   readonly limits?: Partial<ManagementLimits>
@@ -22,11 +29,11 @@ export interface ServerSetting {
 
 /** Servers of one test on one host; `end` closes them. */
 export class Servers {
-  readonly #host: HostChoice
+  readonly #host: Served
   readonly #open: ManagementServer[] = []
   readonly #clients: (Socket | WebSocket)[] = []
 
-  constructor(host: HostChoice) {
+  constructor(host: Served) {
     this.#host = host
   }
 
@@ -37,8 +44,12 @@ export class Servers {
       leave: () => void cluster?.leave().catch(() => {}),
     }
     const { limits, extras, options } = setting
-    const given = { listen: '127.0.0.1:0', token: TOKEN, host: this.#host, ...options }
-    const server = await openManagement(controlled, given, extras, { ...MANAGEMENT_LIMITS, ...limits })
+    const host = this.#host
+    const given = { listen: '127.0.0.1:0', token: TOKEN, ...options }
+    const server =
+      host === 'socket'
+        ? await forwardedSocket(controlled, limits)
+        : await openManagement(controlled, { host, ...given }, extras, { ...MANAGEMENT_LIMITS, ...limits })
     this.#open.push(server)
     return server
   }
@@ -61,6 +72,26 @@ export class Servers {
     for (const client of this.#clients) 'terminate' in client ? client.terminate() : client.destroy()
     await Promise.all(this.#open.map((server) => server.close()))
   }
+}
+
+/** A control socket behind a loopback port, so that `fetch` and the other clients of the contracts reach it. */
+async function forwardedSocket(
+  controlled: Controlled,
+  limits: ServerSetting['limits'],
+): Promise<ManagementServer> {
+  const { path, close, counters } = await serveSocket(controlled, join(folderForFile(), 'control'), limits)
+  const forwarder = createServer({ allowHalfOpen: true }, (outer) => {
+    const inner = connect({ path, allowHalfOpen: true })
+    outer.on('error', () => inner.destroy()).pipe(inner)
+    inner.on('error', () => outer.destroySoon()).pipe(outer)
+  })
+  await once(forwarder.listen(0, '127.0.0.1'), 'listening')
+  const { port } = forwarder.address() as AddressInfo
+  const closeBoth = async () => {
+    close()
+    forwarder.close()
+  }
+  return { url: `http://127.0.0.1:${port}`, port, host: 'http', counters, setTls: () => {}, close: closeBoth }
 }
 
 export class Follower {

@@ -8,6 +8,7 @@ import type { TLSSocket } from 'node:tls'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
 import { WebSocket } from 'ws'
 import { connectAgent } from '../../../src/cli/operate/connect.js'
+import { follow as followNode } from '../../../src/cli/operate/http-events.js'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { loadUws } from '../../../src/operate/management/hosts/uws-api.js'
 import { ROUTES } from '../../../src/operate/management/routes.js'
@@ -112,11 +113,11 @@ describe.each(hasUws ? (['http', 'uws'] as const) : (['http'] as const))('on %s'
     const { url } = await open(READ)
     const caFile = join(folder, 'ca.crt')
     writeFileSync(caFile, authority.pem)
-    const state = async (flags: object) => (await connectAgent({ url, ...flags })).ask({ cmd: 'state' })
+    const state = async (flags: object) => (await connectAgent({ url, ...flags })).state()
     await expect(state({})).rejects.toThrow('--ca-file')
     await expect(state({ caFile })).rejects.toThrow('--token-file')
     await expect(state({ url: url.replace('https', 'http') })).rejects.toThrow('https://')
-    const views = (await connectAgent({ url, caFile, tokenFile: [READ] })).follow()
+    const views = followNode(await connectAgent({ url, caFile, tokenFile: [READ] }))
     expect((await views.next()).value).toMatchObject({ state: { self: { nodeId: 'n1' } } })
     await views.return()
   })

@@ -51,6 +51,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'operate/page': '',
   'operate/client': `${BASE} messaging cluster services/units`,
   'operate/control-socket': 'base membership transport cluster node:',
+  'operate/control-socket/server': 'base cluster operate/control-socket operate/management/socket',
   'operate/metrics': `base membership transport messaging cluster operate/client operate/control-socket/check-member
     npm:prom-client`,
   'operate/otel': `${BASE} messaging cluster operate/client operate/metrics node: npm:@opentelemetry/api`,

@@ -12,10 +12,9 @@ import { linePrinter } from '../../../cli/line-printer.js'
 import { findAgent } from '../../../cli/operate/find-agent.js'
 import { localCommand, type OperatorFlags } from '../../../cli/operate/operator-command.js'
 import { OperatorError, wrongUsage } from '../../../cli/operate/operator-error.js'
-import { operatorError } from '../../../cli/operate/socket-agent.js'
+import type { SocketClient } from '../../../cli/operate/socket-client.js'
 import { tableLines } from '../../../cli/table.js'
-import { record } from '../../../operate/control-socket/client.js'
-import type { RecordedBeats } from '../../../operate/control-socket/protocol.js'
+import type { RecordedBeats } from '../../../operate/control-socket/recording.js'
 import type { CustomScenario } from '../../accuracy/custom/scenario.js'
 import type { EngineName } from '../../accuracy/result.js'
 import { SCENARIOS, type ScenarioId, SHIPPED } from '../../accuracy/scenarios.js'
@@ -236,7 +235,8 @@ export function recordCommand(): Command {
 
 async function recordBeats(_: string | undefined, flags: RecordFlags, print: Print): Promise<void> {
   if (flags.seconds > SECONDS_MAX) throw wrongUsage(`--seconds must be at most ${SECONDS_MAX} (24 days)`)
-  const { place: path, who } = await findAgent(flags.agent)
+  const client = await findAgent(flags.agent)
+  const { place: path, who } = client
   const observer = who?.nodeId ?? path
   const writer = await TraceWriter.create(flags.out, {
     title: who === undefined ? `heartbeats at ${path}` : `heartbeats at ${who.nodeId} of ${who.cluster}`,
@@ -246,7 +246,7 @@ async function recordBeats(_: string | undefined, flags: RecordFlags, print: Pri
   const recorder = new TraceRecorder(writer)
   let missed = 0
   try {
-    await take(path, flags.seconds, (batch) => {
+    await take(client, flags.seconds, (batch) => {
       recorder.note(batch)
       missed += batch.missed
     })
@@ -264,18 +264,17 @@ async function recordBeats(_: string | undefined, flags: RecordFlags, print: Pri
 }
 
 /** Receives heartbeats until the time is up, a signal arrives or the node ends. */
-async function take(path: string, seconds: number, onBatch: (batch: RecordedBeats) => void): Promise<void> {
+async function take(
+  client: SocketClient,
+  seconds: number,
+  onBatch: (batch: RecordedBeats) => void,
+): Promise<void> {
   const stop = new AbortController()
   const onSignal = () => stop.abort()
   const timer = setTimeout(onSignal, seconds * 1000)
   process.once('SIGINT', onSignal).once('SIGTERM', onSignal)
   try {
-    for await (const item of record(path, stop.signal)) {
-      if ('reason' in item) return
-      onBatch(item)
-    }
-  } catch (error) {
-    if (!stop.signal.aborted) throw operatorError(path, error)
+    for await (const batch of client.record(stop.signal)) onBatch(batch)
   } finally {
     clearTimeout(timer)
     process.off('SIGINT', onSignal).off('SIGTERM', onSignal)

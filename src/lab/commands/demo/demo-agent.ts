@@ -3,12 +3,11 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import type { BlockCommand } from '../../../cli/agent-control.js'
+import type { ParentCommand, ParentReply } from '../../../cli/agent-control.js'
 import type { Line } from '../../../cli/agent-lines.js'
 import type { ShellEvent } from '../../../cluster/events/events.js'
 import type { ClusterState } from '../../../membership/model/model.js'
 import { TLS_VARIABLES } from '../../../node/settings/tls.js'
-import type { ControlCommand, ControlReply } from '../../../operate/control-socket/protocol.js'
 
 /** A line as the agent printed it; `at` is its own wall clock in milliseconds. */
 export type Stamped<T> = T & { readonly at: number }
@@ -46,7 +45,7 @@ export class DemoAgent {
   /** True while the demo has paused or blocked the process. */
   isSuspended = false
   readonly #child: ChildProcess
-  readonly #replies = new Map<number, (reply: ControlReply) => void>()
+  readonly #replies = new Map<number, (reply: ParentReply) => void>()
   #requests = 0
 
   constructor(options: DemoAgentOptions) {
@@ -64,7 +63,7 @@ export class DemoAgent {
     createInterface({ input: this.#child.stderr! }).on('line', (text) => {
       if (this.stderr.length < STDERR_LINES_MAX) this.stderr.push(text)
     })
-    this.#child.on('message', (reply: ControlReply) => this.#replies.get(reply.id)?.(reply))
+    this.#child.on('message', (reply: ParentReply) => this.#replies.get(reply.id)?.(reply))
     this.exited = once(this.#child, 'close').then(([code, signal]) => {
       this.exit = (code ?? signal) as number | NodeJS.Signals
       return this.exit
@@ -91,10 +90,10 @@ export class DemoAgent {
   }
 
   /** Sends a command over IPC. Rejects on a refusal, a failed send or a timeout. */
-  async request(command: ControlCommand | BlockCommand): Promise<Extract<ControlReply, { ok: true }>> {
+  async request(command: ParentCommand): Promise<Extract<ParentReply, { ok: true }>> {
     const id = ++this.#requests
     let timer: NodeJS.Timeout | undefined
-    const reply = await new Promise<ControlReply>((resolve, reject) => {
+    const reply = await new Promise<ParentReply>((resolve, reject) => {
       timer = setTimeout(
         () => reject(new Error(`${this.name} did not answer '${command.cmd}' within ${REPLY_TIMEOUT_MS} ms`)),
         REPLY_TIMEOUT_MS,

@@ -2,20 +2,20 @@
 import type { ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Writable } from 'node:stream'
-import * as ws from 'ws'
+import type * as ws from 'ws'
 import type { Audience, Medium, Subscriber } from '../event-feed.js'
 import { asLines, asStream, endOfStream, KEEP_ALIVE } from '../event-stream-text.js'
 import type { Subscription } from '../exchange.js'
 import type { ManagementLimits } from '../limits.js'
 
-/** `ws` exports `Sender`, but its types omit it. */
-const { Sender } = ws as unknown as {
-  readonly Sender: {
-    frame(data: Buffer, options: { fin: boolean; opcode: number; mask: boolean; readOnly: boolean }): Buffer[]
-  }
+/** The header and the payload of a final, unmasked text frame (RFC 6455, section 5.2). */
+function textFrame(text: string): Buffer[] {
+  const payload = Buffer.from(text)
+  const { length } = payload
+  if (length < 126) return [Buffer.of(0x81, length), payload]
+  if (length < 2 ** 16) return [Buffer.of(0x81, 126, length >> 8, length), payload]
+  return [Buffer.of(0x81, 127, 0, 0, 0, 0, length >> 24, length >> 16, length >> 8, length), payload]
 }
-
-const TEXT = { fin: true, opcode: 1, mask: false, readOnly: true }
 
 interface WritableSubscriber extends Subscriber {
   write(bytes: Buffer): void
@@ -26,8 +26,7 @@ function writeToAll({ subscribers }: Audience, bytes: Buffer): void {
 }
 
 const webSockets: Medium = {
-  broadcast: (audience, texts) =>
-    writeToAll(audience, Buffer.concat(texts.flatMap((text) => Sender.frame(Buffer.from(text), TEXT)))),
+  broadcast: (audience, texts) => writeToAll(audience, Buffer.concat(texts.flatMap(textFrame))),
 }
 
 const webSocketLines: Medium = {
@@ -106,7 +105,10 @@ export class StreamSubscriber implements WritableSubscriber {
   }
 
   write(bytes: Buffer): void {
+    // Node.js would send in the next tick, but the application may exit as soon as it gets `closed`.
+    this.#response.cork()
     this.#response.write(bytes)
+    this.#response.uncork()
   }
 
   backlogBytes(): number {

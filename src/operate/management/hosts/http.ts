@@ -1,6 +1,7 @@
 /**
- * The management server on `node:http` and `ws`. It is the default. It does only the I/O: `RequestRouter`
- * decides whether a request gets a reply, has its body read, or subscribes to events.
+ * The management server on `node:http` and `ws`. It is the default, and serves control sockets too. It does
+ * only the I/O: `RequestRouter` decides whether a request gets a reply, has its body read, or subscribes to
+ * events.
  */
 import { once } from 'node:events'
 import {
@@ -13,7 +14,7 @@ import {
 } from 'node:http'
 import { createServer as createSecureServer, Server as SecureServer } from 'node:https'
 import type { AddressInfo, Socket } from 'node:net'
-import { WebSocketServer } from 'ws'
+import type * as ws from 'ws'
 import type { Address } from '../../../base/address.js'
 import type { TlsOptions } from '../../../transport/transport.js'
 import { ENDED } from '../event-feed.js'
@@ -61,11 +62,11 @@ export class HttpHost implements Host {
   readonly #router: RequestRouter
   readonly #limits: ManagementLimits
   readonly #server: Server
-  readonly #webSockets: WebSocketServer
   /** Sockets that the HTTP server does not track: upgraded ones, and those in a TLS handshake. */
   readonly #untrackedSockets = new Set<Socket>()
+  #ws: typeof ws | undefined
 
-  private constructor(router: RequestRouter, limits: ManagementLimits, tls: TlsOptions | undefined) {
+  constructor(router: RequestRouter, limits: ManagementLimits, tls?: TlsOptions) {
     this.#router = router
     this.#limits = limits
     const options = {
@@ -83,15 +84,10 @@ export class HttpHost implements Host {
     this.#server.maxConnections = limits.connectionsMax
     // Also closes connections whose response is not read.
     this.#server.timeout = limits.requestTimeoutMs
-    this.#webSockets = new WebSocketServer({
-      noServer: true,
-      clientTracking: false,
-      perMessageDeflate: false,
-      maxPayload: limits.headerBytesMax,
-    })
     this.#server.on('drop', () => router.countRefusal(tooManyConnections(limits)))
-    this.#server.on('upgrade', (message, socket, head) =>
-      this.#contain(socket as Socket, () => this.#upgrade(message, socket as Socket, head)),
+    this.#server.on(
+      'upgrade',
+      (message, socket, head) => void this.#onUpgrade(message, socket as Socket, head),
     )
     this.#server.on('clientError', (error: NodeJS.ErrnoException, socket) =>
       this.#refuse(error.code, socket as Socket),
@@ -125,16 +121,21 @@ export class HttpHost implements Host {
     tls?: TlsOptions,
   ): Promise<HttpHost> {
     const opened = new HttpHost(router, limits, tls)
-    const server = opened.#server
+    opened.#ws = await import('ws')
     // Without `exclusive`, workers of `node:cluster` or pm2 would share the port, and requests would reach
     // any node.
-    server.listen({ host, port, exclusive: true })
-    await once(server, 'listening')
-    // A failed accept, for example without free file descriptors, must not crash the process.
-    server.on('error', () => router.countRefusal(tooManyConnections(limits)))
-    // The management server alone must not keep the process alive.
-    server.unref()
+    await opened.listen((server) => once(server.listen({ host, port, exclusive: true }), 'listening'))
     return opened
+  }
+
+  /** Resolves with the result of `bind`, which must make the server listen. */
+  async listen<T>(bind: (server: Server) => Promise<T>): Promise<T> {
+    const bound = await bind(this.#server)
+    // A failed accept, for example without free file descriptors, must not crash the process.
+    this.#server.on('error', () => this.#router.countRefusal(tooManyConnections(this.#limits)))
+    // The server alone must not keep the process alive.
+    this.#server.unref()
+    return bound
   }
 
   get port(): number {
@@ -225,10 +226,21 @@ export class HttpHost implements Host {
     this.#router.admit(subscriber)
   }
 
-  #upgrade(message: IncomingMessage, socket: Socket, head: Buffer): void {
+  /** Loads `ws` on demand: the command line uses no WebSocket on a control socket. */
+  async #onUpgrade(message: IncomingMessage, socket: Socket, head: Buffer): Promise<void> {
     this.#untrackedSockets.add(socket)
     socket.on('close', () => this.#untrackedSockets.delete(socket))
     socket.on('error', () => socket.destroy())
+    try {
+      this.#ws ??= await import('ws')
+      this.#upgrade(message, socket, head)
+    } catch (error) {
+      this.#router.boundary.note(error)
+      socket.destroy()
+    }
+  }
+
+  #upgrade(message: IncomingMessage, socket: Socket, head: Buffer): void {
     const outcome = this.#router.take(requestOf(message))
     if ('subscribe' in outcome) return this.#acceptWebSocket(message, socket, head, outcome.subscribe)
     // Refuse the upgrade with an ordinary HTTP response.
@@ -240,7 +252,13 @@ export class HttpHost implements Host {
   }
 
   #acceptWebSocket(message: IncomingMessage, socket: Socket, head: Buffer, subscription: Subscription): void {
-    this.#webSockets.handleUpgrade(message, socket, head, (client) => {
+    const server = new this.#ws!.WebSocketServer({
+      noServer: true,
+      clientTracking: false,
+      perMessageDeflate: false,
+      maxPayload: this.#limits.headerBytesMax,
+    })
+    server.handleUpgrade(message, socket, head, (client) => {
       const subscriber = new WebSocketSubscriber(subscription, client, socket, this.#limits)
       client.on('close', () => this.#router.dismiss(subscriber))
       // After an invalid frame, `ws` closes the connection itself.
