@@ -4,7 +4,7 @@ import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, it } from 'vitest'
 import { connectAgent } from '../../src/cli/operate/connect.js'
-import { httpClient } from '../../src/cli/operate/http-client.js'
+import { urlClient } from '../../src/cli/operate/url-client.js'
 
 const servers: Server[] = []
 
@@ -76,7 +76,7 @@ it('requests, sends and validates the token', async () => {
     expect(await fault(url)).toMatchObject({ message: expect.stringMatching(/rejected the token/) })
     expect(asked).toEqual([undefined, 'Bearer swordfish'])
     process.env['SKEIN_TOKEN'] = ''
-    expect(() => httpClient('http://127.0.0.1:1', undefined)).toThrow('SKEIN_TOKEN is empty')
+    expect(() => urlClient('http://127.0.0.1:1', undefined)).toThrow('SKEIN_TOKEN is empty')
     process.env['SKEIN_TOKEN'] = 'two\nlines'
     expect(await fault(url)).toMatchObject({
       exit: 2,

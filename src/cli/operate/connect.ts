@@ -4,7 +4,7 @@ import type { Closed } from '../../cluster/events/events.js'
 import type { ClusterState } from '../../membership/model/model.js'
 import type { AgentClient } from './agent-client.js'
 import { findAgent } from './find-agent.js'
-import { follow } from './http-events.js'
+import { follow } from './follow.js'
 import { NoAgent, wrongUsage } from './operator-error.js'
 
 export interface ConnectFlags {
@@ -16,7 +16,7 @@ export interface ConnectFlags {
 }
 
 export async function connectAgent({ agent, url, tokenFile, caFile }: ConnectFlags): Promise<AgentClient> {
-  if (url !== undefined) return (await import('./http-client.js')).httpClient(url, tokenFile, caFile)
+  if (url !== undefined) return (await import('./url-client.js')).urlClient(url, tokenFile, caFile)
   if (tokenFile !== undefined) throw wrongUsage('--token-file requires --url')
   if (caFile !== undefined) throw wrongUsage('--ca-file requires --url')
   return findAgent(agent)

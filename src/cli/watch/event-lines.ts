@@ -2,7 +2,7 @@
 
 import type { ShellEvent } from '../../cluster/events/events.js'
 import { type EventText, eventText } from '../../cluster/text/events.js'
-import type { EventJson } from '../operate/http-events.js'
+import type { EventJson } from '../operate/follow.js'
 
 /** An event as a line of a log. */
 export interface EventLine extends EventText {

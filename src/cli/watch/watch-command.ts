@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import { logLine } from '../agent-lines.js'
 import { connectAgent, disconnectedError } from '../operate/connect.js'
-import { type EventJson, follow, GAP_TEXT } from '../operate/http-events.js'
+import { type EventJson, follow, GAP_TEXT } from '../operate/follow.js'
 import { type OperatorFlags, operatorCommand } from '../operate/operator-command.js'
 import { isLive } from '../style.js'
 import { receivedText } from './event-lines.js'

@@ -1,6 +1,6 @@
 /** Event delivery to fast and slow watchers. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
-import { follow } from '../../../src/cli/operate/http-events.js'
+import { follow } from '../../../src/cli/operate/follow.js'
 import { EventHub } from '../../../src/cluster/events/hub.js'
 import { aMember, aState } from '../../support/members.js'
 import { ControlServers } from './support.js'

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs'
 import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest'
-import { follow } from '../../../src/cli/operate/http-events.js'
+import { follow } from '../../../src/cli/operate/follow.js'
 import { leaveCommand } from '../../../src/cli/operate/leave-command.js'
 import { SocketClient } from '../../../src/cli/operate/socket-client.js'
 import { serveControl } from '../../../src/node/index.js'

@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import { Gauge, Registry } from 'prom-client'
 import { expect, onTestFinished, test } from 'vitest'
 import { WebSocket } from 'ws'
-import { httpClient } from '../../../src/cli/operate/http-client.js'
+import { urlClient } from '../../../src/cli/operate/url-client.js'
 import { createTransport, joinCluster, manual } from '../../../src/node/index.js'
 import type { ManagementOptions } from '../../../src/operate/management/options.js'
 import { ROUTES } from '../../../src/operate/management/routes.js'
@@ -50,7 +50,7 @@ export function describeAccess(host: HostChoice): void {
     const { url } = await member({})
     expect(await served(url, BEARER)).toEqual(OPEN)
     expect(await firstEvent(url)).toContain('403')
-    await expect(httpClient(url, undefined).request('/cluster/units')).rejects.toThrow(
+    await expect(urlClient(url, undefined).request('/cluster/units')).rejects.toThrow(
       '--management-token-file',
     )
   })
@@ -61,7 +61,7 @@ export function describeAccess(host: HostChoice): void {
     expect(await served(url)).toEqual(OPEN)
     expect(await firstEvent(url)).toContain('401')
     expect((await fetch(url)).headers.get('www-authenticate')).toMatch(/^Basic/)
-    await expect(httpClient(url, undefined).request('/cluster/units')).rejects.toThrow('--token-file')
+    await expect(urlClient(url, undefined).request('/cluster/units')).rejects.toThrow('--token-file')
     for (const headers of [BEARER, browser]) {
       expect(await served(url, headers)).toEqual(READS)
       expect(await firstEvent(url, headers)).toContain('snapshot')

@@ -10,7 +10,7 @@ import { checkAuthorities } from '../../transport/tls-options.js'
 import { AgentClient, type Json, parseItem } from './agent-client.js'
 import { NoAgent, OperatorError, wrongUsage } from './operator-error.js'
 
-class HttpClient extends AgentClient {
+class UrlClient extends AgentClient {
   /** The base URL. It has no fragment, which a URL copied from the dashboard may contain. */
   readonly place: string
   /** A lost host does not close the event stream, so a long silence ends the watch. */
@@ -73,7 +73,7 @@ class HttpClient extends AgentClient {
 }
 
 /** Creates a client from the flags and environment. Throws `OperatorError`. */
-export function httpClient(
+export function urlClient(
   url: string,
   fileTokens: readonly string[] | undefined,
   caFile?: string,
@@ -83,7 +83,7 @@ export function httpClient(
   if (base?.password) throw wrongUsage('the URL contains a password; use --token-file <path> or SKEIN_TOKEN')
   if (base === undefined || !/^https?:$/.test(base.protocol) || base.username !== '' || base.search !== '')
     throw wrongUsage(`${JSON.stringify(url)} is not a management server URL; use the form http://host:7626`)
-  return new HttpClient(
+  return new UrlClient(
     base,
     fileTokens === undefined ? tokenFromEnv() : validToken(fileTokens[0]!, 'the file of --token-file'),
     authoritiesFor(base, caFile),
