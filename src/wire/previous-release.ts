@@ -395,3 +395,6 @@ class MarkedPackets {
     return body
   }
 }
+
+/** Up to 0.9.0, a control socket takes JSON lines. The command line recognizes it by its reply to HTTP. */
+export const JSON_LINES_SOCKET = { releases: '0.9.0 or older', reply: 'ERR_MALFORMED_REQUEST' } as const

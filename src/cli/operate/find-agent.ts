@@ -9,6 +9,7 @@ import {
   socketPaths,
   socketPathsOf,
 } from '../../operate/control-socket/socket-file.js'
+import { JSON_LINES_SOCKET } from '../../wire/previous-release.js'
 import { tableLines } from '../table.js'
 import { NoAgent, type OperatorError } from './operator-error.js'
 import { OLD_NODE, SocketClient } from './socket-client.js'
@@ -75,7 +76,13 @@ function agentsNamed(name: string | undefined, agents: readonly Found[]): readon
 function agentLines(agents: readonly Found[]): string[] {
   const rows = agents.map(({ client: { place, who }, fault }) =>
     who === undefined
-      ? ['?', '', fault?.code === OLD_NODE ? '0.9.0 or older: use --url' : 'does not answer', '', place]
+      ? [
+          '?',
+          '',
+          fault?.code === OLD_NODE ? `${JSON_LINES_SOCKET.releases}: use --url` : 'does not answer',
+          '',
+          place,
+        ]
       : [who.nodeId, who.cluster, who.status, `pid ${who.pid}`, place],
   )
   return tableLines(['node', 'cluster', 'status', 'process', 'socket'], rows).map((line) => `  ${line}`)

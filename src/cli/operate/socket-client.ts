@@ -5,6 +5,7 @@ import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { LineReader } from '../../operate/control-socket/line-reader.js'
 import type { RecordedBeats } from '../../operate/control-socket/recording.js'
 import { endpointOf } from '../../operate/control-socket/socket-file.js'
+import { JSON_LINES_SOCKET } from '../../wire/previous-release.js'
 import { EXIT } from '../exit.js'
 import { AgentClient, type Json, parseItem, tooLongError } from './agent-client.js'
 import { NoAgent, OperatorError } from './operator-error.js'
@@ -76,9 +77,8 @@ export class SocketClient extends AgentClient {
 
   protected connectionError(error: NodeJS.ErrnoException & { rawPacket?: Buffer }): OperatorError {
     const { place } = this
-    // Up to 0.9.0, a control socket takes JSON lines, and answers anything else with this code.
-    if (error.rawPacket?.includes('ERR_MALFORMED_REQUEST')) {
-      const why = `the agent at ${place} runs skein 0.9.0 or older, whose control socket this command cannot use. Pass --url with its management server, or use the skein command of its release`
+    if (error.rawPacket?.includes(JSON_LINES_SOCKET.reply)) {
+      const why = `the agent at ${place} runs skein ${JSON_LINES_SOCKET.releases}, whose control socket this command cannot use. Pass --url with its management server, or use the skein command of its release`
       return new OperatorError(why, OLD_NODE, EXIT.notBegun)
     }
     switch (error.code) {

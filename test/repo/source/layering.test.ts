@@ -65,7 +65,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   'integrations/arbiters': `${BASE} wire/json discovery cluster/lease node:`,
   'integrations/frameworks': `${BASE} wire/previous-release messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
   cli: `${SERVICE} membership transport discovery services operate node integrations/arbiters node: npm:commander npm:ws
-    npm:@bomb.sh/tab`,
+    npm:@bomb.sh/tab wire/previous-release`,
 
   'lab/detectors': 'base/platform/node-version transport/detectors',
   'lab/live': 'base node:',
