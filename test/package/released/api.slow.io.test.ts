@@ -9,13 +9,6 @@ import { type Api, apiOf, entriesOf, programOf } from './api.js'
 import { PREVIOUS_RELEASE } from './previous.js'
 import { releasedSnippets } from './snippets.js'
 
-/** Only `skein/operator` or `skein/transport` still exports each of these. */
-const MOVED_TYPES = `AccuracySeen Accusation AdmissionFacts Awaited BadLinkFacts BeatEvent BeatListener
-  ConvergenceFacts DetectionReport DowningFacts LeaderFacts MemberFacts PeerQuality
-  PhaseFacts QuarantineFacts ShadowQuality Troubles WhatIf BadInputReason RefusalReason
-  SecretMismatch Transport TransportCounters TransportEvent TransportFactory TransportKind
-  TransportOptions`.split(/\s+/)
-
 /**
  * What this release removes or changes on purpose. Each entry has an upgrade step in CHANGELOG.md.
  *
@@ -23,43 +16,7 @@ const MOVED_TYPES = `AccuracySeen Accusation AdmissionFacts Awaited BadLinkFacts
  * traits of that property, and a type name alone covers the whole type. `*` stands for any type or import path.
  */
 const INTENDED_BREAKS: readonly string[] = [
-  ...MOVED_TYPES.map((name) => `skein ${name}`),
   // One entry per line.
-  '* onDispose',
-  '* options.onDispose',
-  'Cluster troubles',
-  'Cluster whatIf',
-  'Cluster recordBeats',
-  'TestSide troubles',
-  'TestSide whatIf',
-  'TestSide recordBeats',
-  '* node.troubles',
-  '* node.whatIf',
-  '* node.recordBeats',
-  '* cluster.troubles',
-  '* cluster.whatIf',
-  '* cluster.recordBeats',
-  '* <foundingWaits>.hasVote',
-  '* =reliableDeliveryFailed',
-  '* <quarantinedBy>.reason=reliableDeliveryFailed',
-  '* reason=reliableDeliveryFailed',
-  '* quarantine=reliableDeliveryFailed',
-  '* keepsOne',
-  '* isMarginDefault',
-  'AuthorityFacts basis=margins',
-  '* reason=newerState',
-  '* <authorityWaits>.reason=newerState',
-  '* <historyStarted>.reason=timeout',
-  '* <historyStarted>.reason=upgrade',
-  '* <stateMismatch>.reason=dropped',
-  '* =saveIgnored',
-  '* <saveIgnored>',
-  'skein DeclaredStreamOptions',
-  'skein RouterDeclaredStreamOptions',
-  'DeclaredStreamOptions',
-  'RouterDeclaredStreamOptions',
-  'MessageTransportOptions',
-  'skein MessageTransportOptions',
 ]
 
 const RELEASED: { values: Api; declarations: Api } = JSON.parse(

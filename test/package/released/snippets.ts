@@ -6,8 +6,6 @@ import { PREVIOUS_RELEASE } from './previous.js'
 /** The file names of the snippets that this release breaks on purpose. Each has an upgrade step in CHANGELOG.md. */
 export const BROKEN_SNIPPETS: readonly string[] = [
   // One entry per line.
-  'ask-all.mjs',
-  'failover.ts',
 ]
 
 /** Without the broken ones. Pages are parsed one by one, because a file name is unique only within its page. */

@@ -25,8 +25,8 @@ const OTHER_PACKAGES = 'src/integrations/frameworks/versions.ts'
 const VERSION = /(?<![\d.])0\.[1-9]\d?\.\d(?!\.?\d)/
 const IN_WORDS =
   /\b(earlier|older|previous|old|former)[\s*/]+releases?\b|\breleases?[\s*/]+(before|up to) \d/i
-/** The commits of 0.1.0 to 0.8.0. */
-const COMMIT = /9bb8f11|0aa0a70|d4e5976|ae04a1f|8bd1117|e16dd79|5dfc898|0ef30a5/
+/** The commits of 0.1.0 to 0.9.0. */
+const COMMIT = /9bb8f11|0aa0a70|d4e5976|ae04a1f|8bd1117|e16dd79|5dfc898|0ef30a5|33ee12b/
 
 test('no other source file names a release', () => {
   const naming = sourceFiles('src', 'native')
