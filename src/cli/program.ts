@@ -37,10 +37,6 @@ export async function programFor(words: readonly string[], labCommands: Commands
   // The shell's completion script runs `skein complete -- <command> ...`.
   const isCompleting = words[0] === 'complete'
   const name = words[isCompleting ? 2 : 0] ?? ''
-  if (words[0] === 'compact')
-    withUsageErrors(program).error(
-      'skein compact no longer exists. Remove it from your script: a dataDir needs no preparation for a backup or a rollback',
-    )
   const wanted = Object.hasOwn(commands, name) ? [name] : Object.keys(commands)
   for (const command of await Promise.all(wanted.map((each) => commands[each]!())))
     program.addCommand(command)

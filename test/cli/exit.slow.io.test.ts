@@ -29,11 +29,6 @@ describe('a command', () => {
     expect(codes).toEqual([...Array(4).fill('ERR_SKEIN_INVALID_OPTION'), 'ERR_NO_AGENT'])
   })
 
-  it('names the upgrade step for the removed command compact', () => {
-    const { stderr, status } = shell('skein compact data')
-    expect([status, stderr]).toEqual([EXIT.notBegun, expect.stringContaining('Remove it from your script')])
-  })
-
   it('exits silently on a closed pipe, and reports a full disk', () => {
     const { stdout, stderr } = shell(`
       skein simulate --list | true; echo \${PIPESTATUS[0]}

@@ -101,7 +101,6 @@ test.each<[string, unknown, string]>([
   ['Membership.until', { parent: {} }, 'context.signal'],
   ['Messaging.request', { from: {}, topic: 't', timeoutMs: 1 }, '{ parent: context }'],
   ['Messaging.request', { name: 'stock', fence: 1, signal: AbortSignal.abort() }, '{ signal }'],
-  ['joinCluster', { onDispose: 'leave' }, '`await using` calls shutdown()'],
 ])('%s with %o names the remedy', async (name, given, advice) => {
   expect((await refusalOf(name, given)).message).toContain(advice)
 })

@@ -42,15 +42,6 @@ it.each([
 })
 
 it.each([
-  [{ settings: { release: '0.6.0' } }, /settings\.release no longer exists.*set explicitDownAllHosts/],
-  [{ settings: { upgradedHosts: 5 } }, /settings\.upgradedHosts no longer exists.*Remove it/],
-  [{ faults: [{ kind: 'upgrade', atMs: 0, nodes: [1] }] }, /faults\[0\]\.kind "upgrade".*Use "deploy"/],
-  [{ faults: [{ kind: 'rollback', atMs: 0, nodes: [1] }] }, /"rollback".*Use "deploy"/],
-])('a plan with %j is refused with the remedy', (part, message) => {
-  expect(() => runOf({ nodes: 3, faultsMs: 1, ...part })).toThrow(message)
-})
-
-it.each([
   [{}, false],
   [{ fewPeersMax: 1, largeFromMembers: 3, densePeersMax: 2 }, true],
 ])('four nodes with the thresholds %j act as a large cluster: %s', async (thresholds, isLarge) => {

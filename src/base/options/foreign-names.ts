@@ -87,11 +87,6 @@ const FOREIGN_NAMES: readonly ForeignName[] = [
   { names: ['nx', 'ifavailable'], meant: [], advice: 'To take a lock only if it is free, call tryLock()' },
 ]
 
-/** What to expect in the place of an option that another means has replaced. */
-export const REPLACED_OPTIONS: ReadonlyMap<string, string> = new Map([
-  ['onDispose', 'no such option. Remove it: `await using` calls shutdown(). For an abrupt end, call close()'],
-])
-
 /** A call has one of these. The advice does not suit the settings of a node or a store. */
 const CALL_NAMES = ['headers', 'signal', 'parent']
 

@@ -2,7 +2,7 @@
 
 import { inspect } from 'node:util'
 import { brandClass, SkeinError } from '../errors.js'
-import { adviceFor, equivalentOf, REPLACED_OPTIONS } from './foreign-names.js'
+import { adviceFor, equivalentOf } from './foreign-names.js'
 import { intendedName, nearest, relatedNames } from './nearest.js'
 
 /** An error quotes at most this many characters of a value. */
@@ -48,8 +48,6 @@ export function refuseUnknownKeys(source: object, known: readonly string[], pref
   for (const key in source) {
     if (known.includes(key) || (key in Object.prototype && !Object.hasOwn(source, key))) continue
     const value = (source as Record<string, unknown>)[key]
-    const replacement = REPLACED_OPTIONS.get(key)
-    if (replacement !== undefined) throw refusal(prefix + key, redacted(value), replacement)
     const advice = known.length <= LISTED_NAMES_MAX ? adviceFor(key, known) : undefined
     const meant =
       intendedName(key, known) ?? equivalentOf(key, known) ?? (advice ? undefined : nearest(key, known))

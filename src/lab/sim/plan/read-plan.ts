@@ -25,17 +25,6 @@ const CHOICES: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> 
   dataDir: ['kept', 'lost', 'none'],
 }
 
-/** A plan that names one of these gets an error with the remedy. */
-const SAME_CODE =
-  'all simulated nodes run the same code. Remove it. To mix full and quorum steps, set explicitDownAllHosts'
-const REMOVED_SETTINGS: Readonly<Record<string, string>> = {
-  release: SAME_CODE,
-  upgradedHosts: SAME_CODE,
-  explicitFoundAlone: 'no timer starts a history. Remove it',
-  marginLocks: 'all locks have leases. Set locks instead',
-}
-const REMOVED_FAULT_KINDS: readonly unknown[] = ['upgrade', 'rollback']
-
 /** Settings that are left out have their defaults. Throws `BadPlan`. */
 export function readPlan(json: string): Plan {
   let value: unknown
@@ -59,9 +48,6 @@ export function readPlan(json: string): Plan {
 
 /** Returns `before` with the given overrides. Throws `BadPlan`. */
 export function changeSettings(before: PlanSettings, value: unknown): PlanSettings {
-  const removed = Object.keys(REMOVED_SETTINGS).find((name) => Object.hasOwn(value ?? {}, name))
-  if (removed !== undefined)
-    throw new BadPlan(`settings.${removed} no longer exists, because ${REMOVED_SETTINGS[removed]}`)
   const given = readObject(value, 'settings', Object.keys(PLAN_DEFAULTS))
   for (const [name, setting] of Object.entries(given)) {
     const choices = CHOICES[name as keyof PlanSettings]
@@ -93,8 +79,6 @@ export function isConsistent(settings: PlanSettings): boolean {
 function readFault(value: unknown, path: string): Fault {
   const fault = readObject(value, path, ['kind', 'atMs', 'on', 'forMs', 'nodes', 'others'])
   const { on, kind } = fault
-  if (REMOVED_FAULT_KINDS.includes(kind))
-    throw new BadPlan(`${path}.kind "${kind}" no longer exists. Use "deploy" instead`)
   return {
     kind: oneOf(kind, `${path}.kind`, Object.keys(FAULT_KINDS) as Fault['kind'][]),
     atMs: readInteger(fault['atMs'], `${path}.atMs`, 0, PLAN_LIMITS.faultsMsMax),
