@@ -14,7 +14,7 @@ const newsFor = (nodeId) => cluster.topic(message(`news.${nodeId}`))
 
 cluster.handle(echo, (row) => {
   report('request')(row)
-  return { ...row, at: new Date(row.at) }
+  return row
 })
 cluster.handle(queued, report('session'))
 newsFor(options.nodeId).subscribe(report('topic'))

@@ -18,7 +18,7 @@ const TIMEOUT_MS = 300_000
 interface Arrival {
   readonly way: string
   readonly id: number
-  readonly at: Date | string
+  readonly at: Date
 }
 
 class Members {
@@ -88,8 +88,7 @@ test(`an upgrade from ${PREVIOUS_RELEASE.version} and back fails no call with a 
   const libraries = { a: released, b: released }
   const expected: Arrival[] = []
   let id = 0
-  const expectDate = (way: string, isKept: boolean) =>
-    expected.push({ way, id, at: isKept ? new Date(id) : new Date(id).toJSON() })
+  const expectDate = (way: string) => expected.push({ way, id, at: new Date(id) })
   for (const library of [CURRENT, released])
     for (const nodeId of ['a', 'b'] as const) {
       const peer = PEERS[nodeId]
@@ -97,7 +96,7 @@ test(`an upgrade from ${PREVIOUS_RELEASE.version} and back fails no call with a 
       await members.run(nodeId, 'flush')
       await members.stop(peer)
       await members.run(nodeId, 'queue', ++id)
-      expectDate('session', libraries[nodeId] === CURRENT && libraries[peer] === CURRENT)
+      expectDate('session')
       await members.stop(nodeId)
       libraries[nodeId] = library
       await members.start(peer, libraries[peer])
@@ -106,8 +105,7 @@ test(`an upgrade from ${PREVIOUS_RELEASE.version} and back fails no call with a 
         await members.run(from, 'call', ++id)
         await members.run(from, 'queue', id)
         await members.run(from, 'flush')
-        for (const way of ['request', 'response', 'topic', 'session'])
-          expectDate(way, libraries.a === CURRENT && libraries.b === CURRENT)
+        for (const way of ['request', 'response', 'topic', 'session']) expectDate(way)
       }
     }
 

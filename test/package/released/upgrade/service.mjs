@@ -4,19 +4,44 @@ import { appendFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
 
-const { library, label, journal, entities, strategy, ...options } = JSON.parse(process.argv[2])
-const { joinCluster, keepMajority } = await import(pathToFileURL(library).href)
+const { library, snapshotsLibrary, label, journal, entities, storeUrl, ...options } = JSON.parse(
+  process.argv[2],
+)
+const { joinCluster } = await import(pathToFileURL(library).href)
 const GAP_MS = 50
 
 const note = (entry) => appendFileSync(journal, `${JSON.stringify({ atMs: Date.now(), label, ...entry })}\n`)
 const textOf = (bytes) => Buffer.from(bytes).toString()
 
 process.once('disconnect', () => process.exit(1))
-const downing = strategy && keepMajority(strategy)
-const cluster = await joinCluster({ name: 'upgrade', downing, ...options }).catch((error) => {
-  note({ type: 'refused', error: error.message })
-  process.exit(1)
-})
+
+/** An arbiter needs a shared store of snapshots. The test serves both. */
+async function sharedStores() {
+  const { objectSnapshots } = await import(pathToFileURL(snapshotsLibrary).href)
+  const call = async (command) =>
+    (await (await fetch(storeUrl, { method: 'POST', body: JSON.stringify(command) })).json()).result
+  const read = (key) => call({ type: 'read', key })
+  const arbiter = {
+    description: 'the arbiter of the test',
+    read: () => read('arbiter'),
+    compareAndSwap: (revision, value) => call({ type: 'swap', key: 'arbiter', revision, value }),
+  }
+  const snapshots = objectSnapshots({
+    async get(key) {
+      const found = await read(key)
+      return found && { bytes: Buffer.from(found.value, 'base64'), etag: found.revision }
+    },
+    async put(key, bytes, { ifMatch, ifNoneMatch }) {
+      const type = (ifMatch ?? ifNoneMatch) === undefined ? 'write' : 'swap'
+      const value = Buffer.from(bytes).toString('base64')
+      return (await call({ type, key, revision: ifMatch, value })) !== undefined
+    },
+    delete: (key) => call({ type: 'delete', key }),
+  })
+  return { arbiter, snapshots }
+}
+
+const cluster = await joinCluster({ name: 'upgrade', ...options, ...(storeUrl && (await sharedStores())) })
 let isLeaving = false
 
 cluster.singleton('clock', {
@@ -65,7 +90,7 @@ async function write(number) {
   note({ type: 'saved', entity, item })
 }
 
-/** A call may fail while its unit or lock moves. It then promises nothing. */
+/** A call may fail when a process is killed. It then promises nothing. */
 async function repeat(step) {
   for (let number = 0; !isLeaving; number++) {
     await step(number).catch((error) => note({ type: 'failed', error: error.message }))
@@ -73,8 +98,7 @@ async function repeat(step) {
   }
 }
 
-void repeat(useLock)
-void repeat(write)
+const loops = [repeat(useLock), repeat(write)]
 
 process.on('message', async (command) => {
   if (command === 'read') {
@@ -82,18 +106,13 @@ process.on('message', async (command) => {
     process.send(await Promise.all(Array.from({ length: entities }, read)))
     return
   }
-  if (command === 'basis') {
-    process.send(cluster.explain().authority?.basis ?? 'none')
-    return
-  }
   if (command === 'coordinator') {
-    // Without leases, the oldest member coordinates.
-    const members = cluster.state.members.toSorted((a, b) => a.upNumber - b.upNumber)
-    const uid = cluster.explain().authority?.coordinator
-    process.send((members.find((member) => member.uid === uid) ?? members[0]).nodeId)
+    const uid = cluster.explain().authority.coordinator
+    process.send(cluster.state.members.find((member) => member.uid === uid).nodeId)
     return
   }
   isLeaving = true
+  await Promise.all(loops)
   note({ type: 'closed', ...(await cluster.shutdown()) })
   process.exit(0)
 })

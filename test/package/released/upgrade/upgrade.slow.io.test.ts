@@ -1,11 +1,14 @@
 /**
  * Upgrades three processes of the previous release one by one and rolls them back, while they do exclusive work. In each
- * direction, the coordinator of the mixed cluster is killed.
+ * direction, the coordinator of the mixed cluster is killed. Only then may a call fail.
  */
 import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
+import { json } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { test } from 'vitest'
 import { ROOT } from '../../../repo/source/tree.js'
@@ -23,7 +26,7 @@ const STEP_TIMEOUT_MS = 120_000
 interface Entry {
   /** The process that wrote it. */
   readonly label: string
-  readonly type: 'tick' | 'locked' | 'unlocking' | 'saved' | 'failed' | 'closed' | 'refused'
+  readonly type: 'tick' | 'locked' | 'unlocking' | 'saved' | 'failed' | 'closed'
   readonly fence: number
   readonly entity: number
   readonly item: string
@@ -43,7 +46,10 @@ class Service {
   readonly #processes = new Map<string, Started>()
   #starts = 0
 
-  constructor(private readonly seeds: readonly string[]) {
+  constructor(
+    private readonly seeds: readonly string[],
+    private readonly storeUrl: string | undefined,
+  ) {
     writeFileSync(this.#journal, '')
   }
 
@@ -53,11 +59,14 @@ class Service {
     return lines.map((line) => JSON.parse(line))
   }
 
-  /** `options.strategy` has the options of `keepMajority`. Without it, the release's default applies. */
-  start(nodeId: string, library: string, options: object = { strategy: {} }): void {
-    const { seeds } = this
+  start(nodeId: string, library: string): void {
+    const { seeds, storeUrl } = this
     const label = `${nodeId}${++this.#starts} (${library === CURRENT ? 'current' : 'released'})`
-    const given = { library, label, journal: this.#journal, entities: ENTITIES }
+    const snapshotsLibrary = join(
+      library,
+      library === CURRENT ? '../snapshots.js' : '../services/snapshots/index.js',
+    )
+    const given = { library, snapshotsLibrary, label, journal: this.#journal, entities: ENTITIES }
     const place = {
       nodeId,
       seeds,
@@ -67,7 +76,7 @@ class Service {
     const transport = library === CURRENT ? 'auto' : 'net'
     const child = fork(
       new URL('service.mjs', import.meta.url),
-      [JSON.stringify({ ...given, ...place, transport, ...options })],
+      [JSON.stringify({ ...given, ...place, transport, storeUrl })],
       {
         execArgv: ['--no-warnings'],
       },
@@ -79,16 +88,6 @@ class Service {
     const { child } = this.#processes.get(nodeId)!
     child.send('leave')
     await once(child, 'exit')
-  }
-
-  /** Resolves with the error with which the process has failed to join. */
-  async refusal(nodeId: string): Promise<string | undefined> {
-    await once(this.#processes.get(nodeId)!.child, 'exit')
-    return this.entries.findLast(({ type }) => type === 'refused')?.error
-  }
-
-  basis(): Promise<string> {
-    return this.#ask('basis')
   }
 
   async lostWrites(): Promise<readonly Entry[]> {
@@ -150,75 +149,63 @@ function outOfTurn(steps: readonly Entry[]): readonly (readonly [Entry, Entry])[
   })
 }
 
-test.concurrent(`an upgrade from ${PREVIOUS_RELEASE.version} and back loses no save, and keeps one owner`, {
-  timeout: 10 * STEP_TIMEOUT_MS,
-}, async ({ expect, skip, onTestFinished }) => {
-  const { commit } = PREVIOUS_RELEASE
-  skip(!hasCommit(commit), `the git history lacks ${commit}: run "git fetch --unshallow"`)
-  const released = buildRelease(commit)
-  const service = new Service((await reservePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`))
-  onTestFinished(() => service.close())
-  for (const nodeId of NODE_IDS) service.start(nodeId, released)
-  await service.works()
-  const killed: string[] = []
-  for (const library of [CURRENT, released])
-    for (const nodeId of NODE_IDS) {
-      await service.stop(nodeId)
-      service.start(nodeId, library)
-      await service.works()
-      // One process of the other library is left. It is the oldest, and its successor runs `library`.
-      if (nodeId !== NODE_IDS.at(-2)) continue
-      killed.push(await service.killCoordinator())
-      await service.works()
-    }
+/** Values with compare-and-swap, for an arbiter and for snapshots. `service.mjs` has the client. */
+async function serveStore() {
+  const values = new Map<string, { value: string; revision: string }>()
+  let writes = 0
+  const run = ({ type, key, revision, value }: Record<'type' | 'key' | 'revision' | 'value', string>) => {
+    if (type === 'read') return values.get(key)
+    if (type === 'delete') return void values.delete(key)
+    if (type === 'swap' && values.get(key)?.revision !== revision) return undefined
+    values.set(key, { value, revision: `${++writes}` })
+    return `${writes}`
+  }
+  const server = createServer(async (request, response) => {
+    // A process may be killed in the middle of a request.
+    const command = await json(request).catch(() => undefined)
+    response.end(JSON.stringify({ result: command && run(command as Parameters<typeof run>[0]) }))
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  return { url, values, close: () => server.close().closeAllConnections() }
+}
 
-  const { entries } = service
-  const of = (...types: Entry['type'][]) => entries.filter(({ type }) => types.includes(type))
-  expect(await service.lostWrites()).toEqual([])
-  expect(outOfTurn(of('tick'))).toEqual([])
-  expect(outOfTurn(of('locked', 'unlocking'))).toEqual([])
-  expect(killed).toEqual([released, CURRENT])
-  expect(of('closed').map(({ reason }) => reason)).toEqual(Array(2 * NODE_IDS.length).fill('left'))
-  expect(of('tick').some(({ label }) => label.includes('current'))).toBe(true)
-})
-
-test.concurrent.for(['a stop of all nodes', 'two rolls'])(
-  `a cluster with the defaults of ${PREVIOUS_RELEASE.version} refuses a new node, and loses no save in %s`,
+test.concurrent.for(['without', 'with'])(
+  `an upgrade from ${PREVIOUS_RELEASE.version} and back, %s an arbiter, fails no call, loses no save, and keeps one owner`,
   { timeout: 10 * STEP_TIMEOUT_MS },
-  async (way, { expect, skip, onTestFinished }) => {
+  async (variant, { expect, skip, onTestFinished }) => {
     const { commit } = PREVIOUS_RELEASE
     skip(!hasCommit(commit), `the git history lacks ${commit}: run "git fetch --unshallow"`)
     const released = buildRelease(commit)
-    const addresses = (await reservePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`)
-    const service = new Service(addresses)
+    const store = variant === 'with' ? await serveStore() : undefined
+    onTestFinished(() => store?.close())
+    const seeds = (await reservePorts(NODE_IDS.length)).map((port) => `127.0.0.1:${port}`)
+    const service = new Service(seeds, store?.url)
     onTestFinished(() => service.close())
-    const defaults = { seeds: addresses.slice(0, 1) }
-    const roll = async (library: string, options: object) => {
-      for (const nodeId of NODE_IDS.toReversed()) {
+    for (const nodeId of NODE_IDS) service.start(nodeId, released)
+    await service.works()
+    const killed: string[] = []
+    for (const library of [CURRENT, released])
+      for (const nodeId of NODE_IDS) {
+        const from = service.entries.length
         await service.stop(nodeId)
-        service.start(nodeId, library, { ...defaults, ...options })
+        service.start(nodeId, library)
+        await service.works()
+        expect(service.entries.slice(from).filter(({ type }) => type === 'failed')).toEqual([])
+        // One process of the other library is left. It is the oldest, and its successor runs `library`.
+        if (nodeId !== NODE_IDS.at(-2)) continue
+        killed.push(await service.killCoordinator())
         await service.works()
       }
-    }
-    for (const nodeId of NODE_IDS) service.start(nodeId, released, defaults)
-    await service.works()
-    await service.stop('c')
-    service.start('c', CURRENT, defaults)
-    expect(await service.refusal('c')).toMatch(/stop all nodes.*first roll/)
-    service.start('c', released, defaults)
-    await service.works()
 
-    if (way === 'two rolls') {
-      const first = { failoverAfterMs: 20_000, rejoin: true, compatibilityCheck: 'warn' }
-      await roll(released, { strategy: { stableAfterMs: 600_000 }, ...first })
-      await expect.poll(() => service.basis()).toBe('quorum')
-      await roll(CURRENT, {})
-    } else {
-      for (const nodeId of NODE_IDS) await service.stop(nodeId)
-      for (const nodeId of NODE_IDS) service.start(nodeId, CURRENT, defaults)
-      await service.works()
-    }
+    const { entries } = service
+    const of = (...types: Entry['type'][]) => entries.filter(({ type }) => types.includes(type))
     expect(await service.lostWrites()).toEqual([])
-    expect(outOfTurn(service.entries.filter(({ type }) => type === 'tick'))).toEqual([])
+    expect(outOfTurn(of('tick'))).toEqual([])
+    expect(outOfTurn(of('locked', 'unlocking'))).toEqual([])
+    expect(killed).toEqual([released, CURRENT])
+    expect(of('closed').map(({ reason }) => reason)).toEqual(Array(2 * NODE_IDS.length).fill('left'))
+    expect(of('tick').some(({ label }) => label.includes('current'))).toBe(true)
+    if (store !== undefined) expect(store.values.has('arbiter')).toBe(true)
   },
 )
