@@ -45,7 +45,7 @@ inline constexpr uint32_t kLookupSlowPauseMaxMs = 10'000;
 inline constexpr uint32_t kNextAddressMs = 250;
 inline constexpr uint32_t kKeepAliveMs = 20'000;
 
-inline constexpr uint16_t kProtocolVersionMin = 1;
+inline constexpr uint16_t kProtocolVersionMin = 2;
 inline constexpr uint16_t kProtocolVersionMax = 2;
 
 // Timing.

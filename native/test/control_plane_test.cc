@@ -144,7 +144,7 @@ core::ConnectionId AnnounceSuccessor(World& world, WorldNode& a, WorldNode& b) {
   b.plane->Connect(a.address, 0, world.now_us);
   world.Run(kSecondUs);
   core::Hello hello;
-  hello.version_min = hello.version_max = 1;
+  hello.version_min = hello.version_max = core::limits::kProtocolVersionMax;
   hello.uid = b.uid;
   hello.dial = 7;
   hello.cluster = "world";

@@ -7,7 +7,7 @@ namespace skein::test {
 
 core::Hello HelloOf(const WorldNode& node, uint32_t dial, core::Lane lane) {
   core::Hello hello;
-  hello.version_min = hello.version_max = 1;
+  hello.version_min = hello.version_max = core::limits::kProtocolVersionMax;
   hello.uid = node.uid;
   hello.dial = dial;
   hello.lane = lane;

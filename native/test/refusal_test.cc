@@ -42,7 +42,7 @@ RefusalBody RefusalBy(core::Uid uid, RefusalReason reason) {
   RefusalBody body{};
   body.uid = uid;
   body.reason = reason;
-  body.version_min = body.version_max = 1;
+  body.version_min = body.version_max = core::limits::kProtocolVersionMax;
   return body;
 }
 

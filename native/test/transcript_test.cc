@@ -16,7 +16,7 @@ std::vector<uint8_t> ForgedHead(uint32_t dial, size_t text_bytes) {
   const std::string advertised = "evil.example";
   core::HelloBody head{};
   head.magic = core::kHelloMagic;
-  head.version_min = head.version_max = 1;
+  head.version_min = head.version_max = core::limits::kProtocolVersionMax;
   head.uid = kForged;
   head.dial = dial;
   head.flags = core::kHelloFlagProof;

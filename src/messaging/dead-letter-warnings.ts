@@ -1,13 +1,12 @@
 /** Shows the loss of a one-way message on stderr, for a program that has no logger and no listener. */
 import { DefaultLogger, needsAction } from '../base/options/default-logger.js'
 import type { Logger } from '../base/options/types.js'
-import { MARKED_TOPICS } from '../wire/previous-release.js'
 import { isAnswered } from './answered-failures.js'
 import { PUBLISHED_TOPIC, RESERVED_TOPICS } from './dispatch/topics.js'
 import { callEventText } from './log/event-text.js'
 import type { DeadLetter } from './types.js'
 
-const ADAPTER_PREFIXES = ['socket.io/', 'moleculer/', 'nestjs', MARKED_TOPICS]
+const ADAPTER_PREFIXES = ['socket.io/', 'moleculer/', 'nestjs']
 
 /** The messages in flight to a subscriber or an adapter are dropped whenever it unsubscribes or leaves. */
 function isRoutine({ reason, topic }: DeadLetter): boolean {

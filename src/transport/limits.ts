@@ -227,6 +227,6 @@ export const DATA_LIMITS = {
   incompleteKeepMs: 3_600_000,
 } as const
 
-/** The supported protocol versions. A peer of version 2 needs nothing of `wire/previous-release.ts`. */
-export const PROTOCOL_VERSION_MIN = 1
+/** The supported protocol versions. */
+export const PROTOCOL_VERSION_MIN = 2
 export const PROTOCOL_VERSION_MAX = 2

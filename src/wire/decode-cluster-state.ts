@@ -83,20 +83,13 @@ export class Views {
   }
 }
 
-const LENGTH_OF = {
-  recordHolders: 'recordHoldersLength',
-  announcers: 'announcersLength',
-} as const
-
-/** Reads the uids of flagged presences. Returns undefined in the common case that there are none. */
-export function readFlagged(
-  root: Message,
-  tables: DecodeTables,
-  field: keyof typeof LENGTH_OF,
-): ReadonlySet<string> | undefined {
-  const length = root[LENGTH_OF[field]]()
+/** Reads the uids of the presences with `hasRecord`. Returns undefined in the common case that there are none. */
+export function readRecordHolders(root: Message, tables: DecodeTables): ReadonlySet<string> | undefined {
+  const length = root.recordHoldersLength()
   if (length === 0) return undefined
-  return new Set(Array.from({ length }, (_, i) => tables.uid(root[field](i) as number, field)))
+  return new Set(
+    Array.from({ length }, (_, i) => tables.uid(root.recordHolders(i) as number, 'recordHolders')),
+  )
 }
 
 function readSettled(root: Message, tables: DecodeTables): string[] {

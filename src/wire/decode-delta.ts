@@ -17,7 +17,7 @@ import type {
   Row,
   RowsEntry,
 } from '../membership/model/model.js'
-import { readClusterState, readFlagged, Views } from './decode-cluster-state.js'
+import { readClusterState, readRecordHolders, Views } from './decode-cluster-state.js'
 import { type DecodeTables, listMarks, malformed, SeenOnce, sequence } from './decode-tables.js'
 import { sharedMember, sharedPresence, sharedRows } from './entry-cache.js'
 import { BroadcastRecord } from './generated/broadcast-record.js'
@@ -181,8 +181,7 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
   const record = new PresenceRecord()
   const seen = new SeenOnce()
   const views = new Views(root)
-  const recordHolders = readFlagged(root, tables, 'recordHolders')
-  const announcers = readFlagged(root, tables, 'announcers')
+  const recordHolders = readRecordHolders(root, tables)
   for (let i = 0, count = root.presencesLength(); i < count; i++) {
     root.presences(i, record)
     const uid = tables.uid(record.uid(), 'presences.uid')
@@ -203,7 +202,6 @@ function readPresences(root: Message, tables: DecodeTables): PresenceEntry[] {
     }
     if (view !== undefined) entry.view = view
     if (recordHolders?.has(uid)) entry.hasRecord = true
-    if (announcers?.has(uid)) entry.knowsQuorumSteps = true
     presences.push(sharedPresence(entry))
   }
   return presences

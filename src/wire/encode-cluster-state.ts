@@ -23,15 +23,13 @@ export function writeClusterState(builder: Builder, tables: EncodeTables, delta:
           builder,
           settled.map((member) => uid(tables, member, 'settled')),
         )
-  const holdersAt = writeFlagged(builder, tables, delta, 'hasRecord')
-  const announcersAt = writeFlagged(builder, tables, delta, 'knowsQuorumSteps')
+  const holdersAt = writeRecordHolders(builder, tables, delta)
   const views = writeViews(builder, delta)
   const addresses = writeAddresses(builder, tables, yieldsTo)
   const decider = yieldsBy === undefined ? 0 : uid(tables, yieldsBy, 'yieldsBy')
   return () => {
     Root.addSettled(builder, settledAt)
     Root.addRecordHolders(builder, holdersAt)
-    Root.addAnnouncers(builder, announcersAt)
     if (settledTo !== undefined) {
       Root.addSettledTo(builder, counter(settledTo.upNumber, 'settledTo', 1))
       Root.addSettledDigest(builder, createHalves(builder, settledTo.digest))
@@ -77,15 +75,10 @@ export function writeAddresses(
   }
 }
 
-/** Writes the uids of the presences that have the flag. All these vectors have the same layout. */
-function writeFlagged(
-  builder: Builder,
-  tables: EncodeTables,
-  { presences }: Delta,
-  flag: 'hasRecord' | 'knowsQuorumSteps',
-): Offset {
+/** Writes the uids of the presences with `hasRecord`. */
+function writeRecordHolders(builder: Builder, tables: EncodeTables, { presences }: Delta): Offset {
   const references: number[] = []
-  for (const entry of presences) if (entry[flag]) references.push(uid(tables, entry.uid, flag))
+  for (const entry of presences) if (entry.hasRecord) references.push(uid(tables, entry.uid, 'hasRecord'))
   return references.length === 0 ? 0 : Root.createRecordHoldersVector(builder, references)
 }
 

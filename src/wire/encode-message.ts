@@ -51,7 +51,6 @@ import { VectorRecord } from './generated/vector-record.js'
 import { withLabels } from './labels.js'
 import { WIRE_LIMITS } from './limits.js'
 import { pooledCopy } from './pool.js'
-import { JOIN_REPLY_FLAG } from './previous-release.js'
 import { isSameMessage } from './same-message.js'
 
 type Vector = readonly (readonly [origin: Uid, seq: number])[]
@@ -298,7 +297,6 @@ function encodeJoin(builder: Builder, tables: EncodeTables, request: EncodedRequ
     Root.addSignature(builder, signatureAt)
     Root.addJoinRoles(builder, roles)
     Root.addJoinVersion(builder, version)
-    Root.addReply(builder, JOIN_REPLY_FLAG)
     Root.addKnowsQuorumSteps(builder, request.knowsQuorumSteps === true)
     if (request.configuration !== undefined)
       Root.addDigest(builder, createHalves(builder, request.configuration))
@@ -481,7 +479,6 @@ type EncodedPresence = Handled<
   | 'reportLeader'
   | 'exitConfirmed'
   | 'hasRecord'
-  | 'knowsQuorumSteps'
   | 'shuttingDown'
   | 'floor'
   | 'view'

@@ -107,7 +107,6 @@ type ComparedPresence = Handled<
   | 'reportLeader'
   | 'exitConfirmed'
   | 'hasRecord'
-  | 'knowsQuorumSteps'
   | 'shuttingDown'
   | 'floor'
   | 'view'
@@ -122,7 +121,6 @@ const presences = new EntryCache<ComparedPresence>(
     a.reportLeader === b.reportLeader &&
     a.exitConfirmed === b.exitConfirmed &&
     a.hasRecord === b.hasRecord &&
-    a.knowsQuorumSteps === b.knowsQuorumSteps &&
     a.shuttingDown === b.shuttingDown &&
     a.floor === b.floor &&
     a.view?.high === b.view?.high &&

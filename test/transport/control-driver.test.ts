@@ -96,7 +96,7 @@ function setUp(onBatch?: (driver: ControlDriver, batch: readonly TransportEvent[
 
 function hello(more: Partial<Hello>): Hello {
   const text = { cluster: 'test', nodeId: 'peer', bind: PEER_ADDRESS, advertised: PEER_ADDRESS }
-  return { versionMin: 1, versionMax: 1, uid: PEER_UID, dial: 1, dialed: OWN_ADDRESS, ...text, ...more }
+  return { versionMin: 2, versionMax: 2, uid: PEER_UID, dial: 1, dialed: OWN_ADDRESS, ...text, ...more }
 }
 
 const typesOf = (batches: TransportEvent[][]) => batches.map((batch) => batch.map((event) => event.type))

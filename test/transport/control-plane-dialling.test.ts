@@ -13,7 +13,7 @@ import { PEER_ADDRESS, PEER_UID, PlaneRig } from './plane-rig.js'
 
 const message = (value: number) => encodeFrame(FrameKind.message, Uint8Array.of(value))
 const refusal = (reason: RefusalReason, dial = 0, uid = PEER_UID) =>
-  encodeRefusal({ uid, reason, versionMin: 1, versionMax: 1, detail: 0, dial })
+  encodeRefusal({ uid, reason, versionMin: 2, versionMax: 2, detail: 0, dial })
 
 function watchedLink(): { rig: PlaneRig; connection: number } {
   const rig = new PlaneRig()

@@ -127,7 +127,7 @@ describe('an outbound lane', () => {
       'a refusal',
       () => {
         const reason = RefusalReason.quarantined
-        return encodeRefusal({ uid: PEER_UID, reason, versionMin: 1, versionMax: 1, detail: 1, dial: 0 })
+        return encodeRefusal({ uid: PEER_UID, reason, versionMin: 2, versionMax: 2, detail: 1, dial: 0 })
       },
     ],
   ])('answered by %s fails without affecting the link', (_, answer) => {

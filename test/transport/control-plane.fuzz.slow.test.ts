@@ -43,14 +43,14 @@ const frame: fc.Arbitrary<Uint8Array> = fc.oneof(
     .tuple(fc.constantFrom(FrameKind.hello, FrameKind.helloAck), anyUid, dialNumber, address, more)
     .map(([kind, uid, dial, at, rest]) => {
       const text = { cluster: 'test', nodeId: 'peer', bind: at, advertised: at, dialed: OWN_ADDRESS }
-      const hello = { versionMin: 1, versionMax: 1, uid, dial, ...text, ...rest }
+      const hello = { versionMin: 2, versionMax: 2, uid, dial, ...text, ...rest }
       return encodeHello(kind as FrameKind.hello, hello)
     }),
   fc.uint8Array({ maxLength: 40 }).map((body) => encodeFrame(FrameKind.ready, body)),
   fc
     .tuple(anyUid, fc.nat(10), dialNumber)
     .map(([by, reason, dial]) =>
-      encodeRefusal({ uid: by, reason, versionMin: 1, versionMax: 1, detail: 1, dial }),
+      encodeRefusal({ uid: by, reason, versionMin: 2, versionMax: 2, detail: 1, dial }),
     ),
   fc
     .tuple(fc.nat(), fc.boolean(), fc.nat(5000))

@@ -73,7 +73,7 @@ export class LinkRig extends PlaneRig {
   }
 
   refuseDial(reason: RefusalReason, uid = PEER_UID, dial = 0): void {
-    this.data(this.openDial(), encodeRefusal({ uid, reason, versionMin: 1, versionMax: 1, detail: 0, dial }))
+    this.data(this.openDial(), encodeRefusal({ uid, reason, versionMin: 2, versionMax: 2, detail: 0, dial }))
   }
 
   /** Advances time until the condition holds. Returns the elapsed time, or undefined after 20 s. */

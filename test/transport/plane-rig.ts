@@ -132,8 +132,8 @@ export class PlaneRig {
 
   hello(uid: Uid = PEER_UID, dial = 1, address: Address = PEER_ADDRESS): Hello {
     return {
-      versionMin: 1,
-      versionMax: 1,
+      versionMin: 2,
+      versionMax: 2,
       uid,
       dial,
       cluster: 'test',

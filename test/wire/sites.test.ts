@@ -45,10 +45,10 @@ it('a label of a later release is hidden, and forwarded unchanged', () => {
   expect(encodeMessage(gossip(stamped(known, uid, 2)))).toEqual(bytes)
 })
 
-it('the announcement of quorum steps round-trips in a join, a member entry and a presence', () => {
+it('the announcement of quorum steps round-trips in a join and a member entry', () => {
   const announced = { knowsQuorumSteps: true } as const
   const request = { roles: [], appVersion: '', configuration: undefined, proof: undefined, ...announced }
-  const entries = { members: [{ ...member, ...announced }], presences: [presence(1, announced), presence(2)] }
+  const entries = { members: [{ ...member, ...announced }], presences: [presence(1)] }
   const messages: Message[] = [
     { type: 'join', request },
     { type: 'gossip', delta: { ...EMPTY_DELTA, members: [member], presences: [presence(1)] } },

@@ -32,7 +32,7 @@ export interface AuthorityWait {
   readonly detail?: string | undefined
   /**
    * - `noDisk`, with `seeds`: no seed has a `dataDir`, so units and locks are refused.
-   * - `noLeases`, with `members`: those members use no leases, or differ in having an arbiter.
+   * - `noLeases`, with `members`: those members differ from this one in having an arbiter.
    */
   readonly cause?: 'noDisk' | 'noLeases' | undefined
 }

@@ -35,13 +35,15 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   closed: { key: ({ cutOff }) => cutOff !== undefined && 'cutOff' },
   stateMismatch: { isOfProgram: true, key: ({ unit, reason, fields }) => `${unit} ${reason} ${fields}` },
   laneStalled: { key: ({ cause }) => cause },
-  laneRejected: { key: ({ reason }) => reason === 'versionUnsupported' && reason },
   shortage: { key: ({ resource }) => resource },
   snapshotMissing: { key: ({ isAccepted }) => !isAccepted && 'waiting' },
   snapshotConflict: {},
   detectionInfeasible: {},
   connectionRejected: {
-    key: ({ isHttp, secrets }) => (isHttp === true ? 'http' : secrets !== undefined && 'secrets'),
+    key({ isHttp, secrets, reason }) {
+      if (isHttp === true) return 'http'
+      return secrets === undefined ? reason === 'versionUnsupported' && reason : 'secrets'
+    },
   },
 }
 

@@ -97,7 +97,7 @@ export interface DriverOutlet {
   /** A message could not be decoded. */
   malformed(from: string, detail: string): void
   /** Sees the input of each transport event. True if the outlet takes it, and may submit it later. */
-  holdsInput?(input: Input, event: TransportEvent): boolean
+  holdsInput?(input: Input): boolean
   /** Sees each outgoing message. True if the outlet takes it, and may send it later. */
   holdsMessage?(to: string, message: Message): boolean
 }
@@ -175,7 +175,7 @@ export class Driver {
         this.submit(inputs.splice(0))
         if (this.#stopped) return
         if (event.type === 'message') this.#dropMalformed(event.uid)
-      } else if (input !== undefined && this.#outlet.holdsInput?.(input, event) !== true) {
+      } else if (input !== undefined && this.#outlet.holdsInput?.(input) !== true) {
         inputs.push(input)
       }
     }

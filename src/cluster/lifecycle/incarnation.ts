@@ -24,7 +24,6 @@ import { MESSAGING_LIMITS } from '../../messaging/limits.js'
 import { connectionRejected } from '../../messaging/log/event-text.js'
 import type { CertificateNote } from '../../messaging/ports.js'
 import type { Transport, TransportCounters, TransportEvent } from '../../transport/transport.js'
-import type { JoinScreen } from '../../wire/previous-release.js'
 import { DetectionController } from '../detection/controller.js'
 import { assignCounters } from '../diagnostics/counter-sums.js'
 import type { HeartbeatRecorder } from '../diagnostics/heartbeat-recorder.js'
@@ -35,6 +34,7 @@ import { LeaseRenewer } from '../lease/lease-renewer.js'
 import { RUNTIME_LIMITS } from '../limits.js'
 import { leaseOf } from '../options/lease-majority.js'
 import type { ResolvedOptions } from '../options/member-options.js'
+import { ArbiterCheck } from './arbiter-check.js'
 import {
   type DrivenMachine,
   Driver,
@@ -43,7 +43,6 @@ import {
   type MessageCodec,
 } from './driver.js'
 import { JoinDeadline } from './join-deadline.js'
-import { joinScreenOf } from './join-screen.js'
 import { LinkRefs } from './link-refs.js'
 
 export interface NodeIdentity {
@@ -126,7 +125,7 @@ export class Incarnation {
   readonly #linkRefs: LinkRefs
   readonly #lease: LeaseRenewer
   readonly #joinDeadline: JoinDeadline
-  readonly #screen: JoinScreen
+  readonly #arbiterCheck: ArbiterCheck
   readonly #closed = new Deferred<void>()
   /** Undefined until the listener is bound, because the machine needs the own address. */
   #driver: Driver | undefined
@@ -190,9 +189,8 @@ export class Incarnation {
       publish: (event) => holder.hub.publish(event),
       fail: (error) => this.fail(error),
     })
-    this.#screen = joinScreenOf(this, holder.topics, {
-      submit: (input) => this.submit(input),
-      send: (to, message) => this.hasEnded || transport.send(to, parts.codec.encode(message)),
+    this.#arbiterCheck = new ArbiterCheck(this, holder.topics, (to, message) => {
+      if (!this.hasEnded) transport.send(to, parts.codec.encode(message))
     })
     if (address !== undefined) this.#machine = this.#makeMachine(address)
   }
@@ -330,9 +328,8 @@ export class Incarnation {
       lease: (request, removed) => this.#lease[request](removed),
       crashed: (error) => this.#crashed(error),
       sendFault: (error, message) => this.#sendFault(error, message),
-      holdsInput: (input, event) =>
-        this.#screen.holdsInput(input, event.type === 'linkUp' ? event.protocolVersion : 0),
-      holdsMessage: (to, message) => this.#screen.holdsMessage(to, message),
+      holdsInput: (input) => this.#arbiterCheck.holdsInput(input),
+      holdsMessage: (to, message) => this.#arbiterCheck.holdsMessage(to, message),
       malformed: (from, detail) =>
         this.#options.logger.warn({ ...self, from }, `malformed message: ${detail}`),
     })

@@ -8,7 +8,7 @@ import type { EventOf, ShellEvent } from '../events/events.js'
 import { RUNTIME_LIMITS } from '../limits.js'
 import type { ResolvedOptions } from '../options/member-options.js'
 import type { DrivenMachine } from './driver.js'
-import { joinFailure, SeedOutcomes, setupTimeout } from './join-failure.js'
+import { joinFailure, SeedOutcomes, setupTimeout, versionRefused } from './join-failure.js'
 
 export interface JoinDeadlinePorts {
   readonly clock: ShellClock
@@ -55,7 +55,12 @@ export class JoinDeadline {
   }
 
   note(event: TransportEvent): void {
-    this.#outcomes?.note(event)
+    if (this.#outcomes === undefined) return
+    this.#outcomes.note(event)
+    const { identity, isNew, fail } = this.#ports
+    // Safety: this node could otherwise found a second cluster, or join one whose members it cannot all reach.
+    if (event.type === 'refused' && event.reason === 'versionUnsupported' && !event.isUnproven && isNew())
+      fail(versionRefused(identity.nodeId, event.address))
   }
 
   waitsToFound(): void {

@@ -5,9 +5,10 @@ import type { Blocker, JoinRefusal, TerminationReason } from '../../membership/m
 import { certificateText } from '../../transport/text/certificates.js'
 import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from '../../transport/text/secrets.js'
 import type { TransportEvent } from '../../transport/transport.js'
-import { ARBITER_STEP, defaultDowningHint } from '../../wire/previous-release.js'
+import { UPGRADE_STEP } from '../../wire/previous-release.js'
 import type { EventOf } from '../events/events.js'
 import { blockersText, formingText, isJoinRefusal, joinRefusalText } from '../text/events.js'
+import { ARBITER_STEP } from './arbiter-check.js'
 
 const CLOSED = '. This node is closed'
 
@@ -147,7 +148,7 @@ const DIAL_FAILURE_TEXTS: Record<GatedReason, string> = {
 
 const REFUSALS: Partial<Record<Extract<TransportEvent, { type: 'refused' }>['reason'], string>> = {
   clusterMismatch: 'it belongs to a cluster with a different name',
-  versionUnsupported: 'it supports no common protocol version',
+  versionUnsupported: `it supports no common protocol version. ${UPGRADE_STEP}`,
   quarantined: 'it has quarantined this incarnation',
   sameUid: 'it is this node itself, under another name; list it by its advertised address',
   unauthenticated: NOT_ADMITTED,
@@ -224,8 +225,16 @@ function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
   }
   return new SkeinError(
     name === 'notTheOwner' ? 'ERR_SKEIN_IDENTITY' : 'ERR_SKEIN_JOIN_REFUSED',
-    `cluster ${cluster} refused node ${nodeId} (uid ${uid}) at ${formatAddress(address)}: ${detail}${explanation}${defaultDowningHint(detail)}${CLOSED}`,
+    `cluster ${cluster} refused node ${nodeId} (uid ${uid}) at ${formatAddress(address)}: ${detail}${explanation}${CLOSED}`,
     { retryable: name === 'clusterFull' },
+  )
+}
+
+/** The error for a node that has dialled a peer with which it has no protocol version in common. */
+export function versionRefused(nodeId: string, peer: Address): SkeinError {
+  return new SkeinError(
+    'ERR_SKEIN_JOIN_REFUSED',
+    `node ${nodeId} cannot join a cluster with ${formatAddress(peer)}: ${REFUSALS.versionUnsupported}${CLOSED}`,
   )
 }
 

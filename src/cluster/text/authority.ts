@@ -48,7 +48,7 @@ export function authorityWaitText(wait: AuthorityWait): string {
     }
     case 'members':
       if (cause === 'noLeases')
-        return `${WORK} wait until these members have left, because they use no leases or differ in having an \`arbiter\`: ${names}. Restart them with the release and the options of this node`
+        return `${WORK} wait until these members have left, because they differ in having an \`arbiter\`: ${names}. Restart them with the options of this node`
       return `${WORK} wait for the votes of these members: ${names}. Check their network${disksOf(wait)}, or down them`
     case 'formerMembers':
       return `${WORK} wait for these former members, whose disks may have newer state: ${names}. Start them with their dataDir. If they are lost for good, ${OVERRIDE}. The override gives up state that only they have saved`
@@ -117,7 +117,7 @@ export function authorityEventText(
       const cause =
         event.cause === 'expired'
           ? 'could not renew its lease in time'
-          : 'lost its lease when two clusters merged, or when a member without leases joined'
+          : 'lost its lease when two clusters merged, or when a member with another `arbiter` setting joined'
       return { level: 'warn', text: `this node ${cause}, and aborts its ${WORK}` }
     }
   }

@@ -10,6 +10,7 @@ import type { ZoneEvent } from '../../membership/model/zones.js'
 import { callEventText, type EventText, info, nodeText, warn } from '../../messaging/log/event-text.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { NOT_ADMITTED } from '../../transport/text/secrets.js'
+import { UPGRADE_STEP } from '../../wire/previous-release.js'
 import type { EventOf, ShellEvent } from '../events/events.js'
 import { authorityEventText } from './authority.js'
 import { dataCenterEventText, isOfDataCenters } from './data-centers.js'
@@ -161,6 +162,7 @@ function refusedText(event: EventOf<'refused'>): string {
   const { address, reason, isUnproven } = event
   const text = `${formatAddress(address)} refused the connection: ${reason}`
   if (reason === 'unauthenticated') return `${text}; ${certificateText(event) ?? NOT_ADMITTED}`
+  if (reason === 'versionUnsupported') return `${text}. ${UPGRADE_STEP}`
   return isUnproven
     ? `${text}; the peer did not authenticate, so its refusal does not affect membership`
     : text

@@ -5,7 +5,6 @@
 import { type Address, formatAddress, isUid, parseAddress, type Uid } from '../../base/address.js'
 import type { ClusterState, DiscoveredNode, MemberStatus } from '../../membership/model/model.js'
 import * as json from '../../wire/json.js'
-import { CONTACT_ANSWER_EXTRAS } from '../../wire/previous-release.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 
 /** The response of `GET /bootstrap/contact`. */
@@ -66,10 +65,8 @@ const ANSWER = json.object<ContactAnswer>({
   mayFound: json.flag,
 })
 
-export const contactJson = (answer: ContactAnswer): Readonly<Record<string, unknown>> => ({
-  ...(ANSWER.write(answer) as object),
-  ...CONTACT_ANSWER_EXTRAS,
-})
+export const contactJson = (answer: ContactAnswer) =>
+  ANSWER.write(answer) as Readonly<Record<string, unknown>>
 
 /** Parses a response body. Returns undefined if it is invalid. */
 export const readContact = (text: string) => json.decode(ANSWER, text)

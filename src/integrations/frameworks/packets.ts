@@ -1,9 +1,7 @@
 /** Sends and receives the one-way packets of an adapter. */
 import type { Uid } from '../../base/address.js'
-import { bindContext } from '../../base/platform/async-context.js'
 import type { Sender } from '../../messaging/messaging.js'
 import type { Cluster } from '../../node/skein-node.js'
-import { handleAdapterTopic } from '../../wire/previous-release.js'
 import { pacedSend } from './paced-send.js'
 
 export interface Receiver {
@@ -25,16 +23,11 @@ export function sendPacket(
 
 /** Registers the handler of a topic and returns a function that removes it. Throws like `cluster.handle`. */
 export function receivePackets(cluster: Cluster, topic: string, receiver: Receiver): () => void {
-  return handleAdapterTopic<Sender>(topic, {
-    handle: (name, handler) => cluster.handle(name, handler),
-    deliver(bytes, from) {
-      try {
-        receiver.deliver(bytes, from)
-      } catch (error) {
-        receiver.onError(error)
-      }
-    },
-    bind: bindContext,
-    startTimer: (task, delayMs) => setTimeout(task, delayMs).unref(),
+  return cluster.handle(topic, (bytes, { from }) => {
+    try {
+      receiver.deliver(bytes, from)
+    } catch (error) {
+      receiver.onError(error)
+    }
   })
 }

@@ -94,8 +94,6 @@ export interface PresenceEntry {
   readonly exitConfirmed: boolean
   /** The node has had an authority record on its disk. Joiners learn it with their admission (A7a). */
   readonly hasRecord?: true
-  /** Counts like the field of the member entry. This node reads and relays it, but never sets it. */
-  readonly knowsQuorumSteps?: true
   /** This node knows that the whole cluster is about to be shut down. */
   readonly shuttingDown: boolean
   /** This node's tombstone watermark; see `ReplicatedState.floor`. */

@@ -37,8 +37,8 @@ interface Voters {
 /** The voters among the members of a list, by the uids of those that do not vote. */
 const voterLists = memoized((_: readonly MemberEntry[]) => new Map<string, readonly MemberEntry[]>())
 
-const withoutAnnouncement = memoized((members: readonly MemberEntry[]) =>
-  members.filter(({ knowsQuorumSteps }) => !knowsQuorumSteps),
+const haveAllAnnounced = memoized((members: readonly MemberEntry[]) =>
+  members.every(({ knowsQuorumSteps }) => knowsQuorumSteps),
 )
 
 export class VotingMembers {
@@ -59,9 +59,8 @@ export class VotingMembers {
 
   /** Increases whenever the set of voters may have changed. */
   get version(): number {
-    const { membersVersion, exitConfirmationsVersion, floorVersion, announcersVersion, committed } =
-      this.state
-    const ofEntries = membersVersion + exitConfirmationsVersion + floorVersion + announcersVersion
+    const { membersVersion, exitConfirmationsVersion, floorVersion, committed } = this.state
+    const ofEntries = membersVersion + exitConfirmationsVersion + floorVersion
     return ofEntries + committed.version + this.restartsVersion
   }
 
@@ -282,7 +281,7 @@ export class VotingMembers {
       all,
       committedCount: state.committed.size - uids.filter((uid) => state.committed.has(uid)).length,
       restarted: restarted.filter((member) => this.hasVote(member)),
-      haveAllAnnounced: withoutAnnouncement(members).every((member) => state.hasAnnounced(member)),
+      haveAllAnnounced: haveAllAnnounced(members),
     }
     this.count = { version, count }
     return count

@@ -128,9 +128,6 @@ export class ReplicatedState {
   rollCallVersion = 0
   /** Incremented when a member confirms its exit. */
   exitConfirmationsVersion = 0
-  /** The members whose presence has announced quorum steps. A tombstone keeps its place until it is pruned. */
-  private readonly announcers = new Set<Uid>()
-  announcersVersion = 0
 
   /** The end of the change log at the last call of `changedSince`. */
   viewedEnd = 0
@@ -192,11 +189,6 @@ export class ReplicatedState {
     this.cachedMembers = countMembers(this.members.values())
     this.countedVersion = this.membersVersion
     return this.cachedMembers
-  }
-
-  /** Whether the member is known to follow the rules for quorum steps (`convergence/announcement.ts`). */
-  hasAnnounced({ uid, knowsQuorumSteps }: MemberEntry): boolean {
-    return knowsQuorumSteps === true || this.announcers.has(uid)
   }
 
   /** Whether the incarnation was removed and pruned, or is too old to join. */
@@ -275,7 +267,6 @@ export class ReplicatedState {
     this.version++
     this.membersVersion++
     this.members.delete(uid)
-    this.announcers.delete(uid)
     this.slots.release(uid)
   }
 
@@ -494,10 +485,6 @@ export class ReplicatedState {
     const before = this.presences.at(slot)
     if ((before?.rollCall ?? 0) !== entry.rollCall) this.rollCallVersion++
     if ((before?.exitConfirmed ?? false) !== entry.exitConfirmed) this.exitConfirmationsVersion++
-    if (entry.knowsQuorumSteps && !this.announcers.has(entry.uid)) {
-      this.announcers.add(entry.uid)
-      this.announcersVersion++
-    }
     const isAnswer = entry.rollCall <= this.newest.rollCall && onlyAnswers(before, entry)
     this.presences.put(slot, entry)
     this.presencesVersion++

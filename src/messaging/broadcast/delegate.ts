@@ -73,7 +73,7 @@ class Group {
 
   ask(bytes: Uint8Array): void {
     const { asker, ports } = this
-    const { to, topic, timeoutMs, floor, headers, wantsDetails } = this.pass
+    const { to, topic, timeoutMs, floor, headers } = this.pass
     const { plane } = ports.endpoint
     const options = { timeoutMs, signal: this.controller.signal }
     plane.set(this.expiry, plane.nowMs() + timeoutMs)
@@ -92,7 +92,6 @@ class Group {
         topic,
         timeoutMs,
         floor,
-        wantsDetails,
         headers: headers[at]!,
       } as const
       link.request(ASK_TOPIC, pack(question, bytes), options).then(

@@ -11,7 +11,6 @@ import { isSkeinError } from '../../base/errors.js'
 import { Deadline } from '../../base/time/deadlines.js'
 import { queueMicrotask } from '../../base/time/unfaked.js'
 import type { Member } from '../../membership/model/model.js'
-import { QUESTION_FIELDS } from '../../wire/previous-release.js'
 import { ASK_TOPIC } from '../dispatch/topics.js'
 import { abortedError, about, isRefusal, remoteFailure, timeoutError } from '../failures.js'
 import { encodeHeaders, type MessageHeaders } from '../headers.js'
@@ -219,7 +218,6 @@ export class Delegation {
       topic: this.asked.topic,
       timeoutMs: this.remainingMs,
       floor: this.numbering.floor,
-      ...QUESTION_FIELDS,
     }
   }
 

@@ -15,8 +15,6 @@ interface Terms {
   readonly topic: string
   readonly timeoutMs: number
   readonly floor: number
-  /** See `QUESTION_FIELDS`. A delegate forwards it. */
-  readonly wantsDetails?: true | undefined
 }
 
 /**
@@ -79,7 +77,6 @@ const TERMS = {
   topic: json.text,
   timeoutMs: json.countIn(1, MESSAGING_LIMITS.timeoutMsMax),
   floor: json.count,
-  wantsDetails: json.unchecked<true | undefined>(),
 }
 const RECIPIENT = json.tuple<Pass['to'][number]>(json.uid, json.count, json.count)
 

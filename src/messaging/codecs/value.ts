@@ -2,9 +2,8 @@
  * The default encoding of typed messages, with which a value arrives as it was sent. The first byte tells its three
  * forms apart: JSON, JSON with annotations, and the structured encoding. See "Values" in docs/internals/protocol.md.
  */
-import { compatibleJsonOf } from '../../wire/previous-release.js'
 import type { Payload } from '../bytes.js'
-import { annotated, annotationsOf, fromWhitespace, toWhitespace } from '../values/annotations.js'
+import { annotated, annotationsOf, fromWhitespace, jsonTextOf, toWhitespace } from '../values/annotations.js'
 import { STRUCTURED_CODEC } from '../values/structured.js'
 import { FORMAT_VERSION } from '../values/structured-writer.js'
 import { valueForm } from '../values/value-form.js'
@@ -58,7 +57,7 @@ export function isJson(value: unknown, depth: number): boolean {
 export function encodeBeyondJson(value: unknown): Payload {
   const form = valueForm(value)
   if (form === undefined) return ''
-  const json = compatibleJsonOf(form)
+  const json = jsonTextOf(form)
   if (json === undefined) return STRUCTURED_CODEC.encode(form)
   const annotations = annotationsOf(form)
   return annotations === undefined ? json : toWhitespace(annotations) + json

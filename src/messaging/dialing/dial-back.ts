@@ -18,7 +18,6 @@ import type {
   TransportEvent,
 } from '../../transport/transport.js'
 import { Lane } from '../../wire/data-frame.js'
-import { DIAL_BACK_OFFER } from '../../wire/previous-release.js'
 import type { MessagingEndpoint } from '../endpoint.js'
 import type { InboundPeers } from './inbound-peers.js'
 import type { Peer, PeerNames } from './peer-names.js'
@@ -42,7 +41,6 @@ interface DialBackPorts {
   readonly names: PeerNames
   readonly inbound: InboundPeers
   readonly dial: DialOptions
-  readonly listens: boolean
 }
 
 export class DialBack {
@@ -107,9 +105,6 @@ export class DialBack {
     link.dialled = peer
     this.callees.add(peer.uid)
     this.scheduleTick()
-    // A member would take the byte for a malformed message of the cluster.
-    if (this.ports.listens && link.dialsBack)
-      this.ports.transport.send(peer.uid, Uint8Array.of(DIAL_BACK_OFFER))
   }
 
   private onByte(uid: Uid, byte: number | undefined): void {

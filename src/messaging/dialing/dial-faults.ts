@@ -1,9 +1,11 @@
 /** Explains to the caller of a standalone transport why a dial has failed, and what to do. */
+
 import type { DialFault } from '../../transport/data/association.js'
 import { TRANSPORT_LIMITS } from '../../transport/limits.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from '../../transport/text/secrets.js'
 import type { BadInputReason, RefusalReason, TransportEvent } from '../../transport/transport.js'
+import { UPGRADE_STEP } from '../../wire/previous-release.js'
 
 export type Rejection = Extract<TransportEvent, { type: 'refused' | 'badInput' }>
 
@@ -50,7 +52,7 @@ const FAULTS: Partial<Record<BadInputReason | RefusalReason, DialFault>> = {
   clusterMismatch: lasting(
     'its `name` differs from that of this node; give both the same `name`, or the service none if a member calls it',
   ),
-  versionUnsupported: lasting('it supports no common protocol version; upgrade the older end'),
+  versionUnsupported: lasting(`it supports no common protocol version. ${UPGRADE_STEP}`),
   quarantined: lasting('one end has quarantined the other; restart the quarantined one'),
   busy: BUSY,
   shuttingDown: passing('it is closing'),

@@ -42,7 +42,7 @@ export class StandaloneDials {
     this.redials = redials
     this.inbound = inbound
     this.callBacks = new CallBacks(endpoint, inbound)
-    this.lanes = new DialBack({ plane, transport, names, inbound, dial, listens })
+    this.lanes = new DialBack({ plane, transport, names, inbound, dial })
     this.live = createEndpoint({
       connect: (address, uid) => {
         if (uid === undefined) this.callBacks.onDial(address)

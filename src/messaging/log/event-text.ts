@@ -4,7 +4,7 @@ import type { Logger } from '../../base/options/types.js'
 import { certificateText } from '../../transport/text/certificates.js'
 import { CERTIFICATE_RULES, secretsText } from '../../transport/text/secrets.js'
 import type { TransportEvent } from '../../transport/transport.js'
-import { unsupportedPeerText } from '../../wire/previous-release.js'
+import { UPGRADE_STEP } from '../../wire/previous-release.js'
 import type { MessagingEvent } from '../endpoint.js'
 import { stallText } from '../peers/stalled-lanes.js'
 import type { DeadLetter } from '../types.js'
@@ -71,7 +71,6 @@ function thrownText(error: unknown): string {
 function laneText(event: EventOf<'laneStalled' | 'laneRecovered' | 'laneRejected'>): EventText {
   if (event.type === 'laneStalled') return warn(stallText(event))
   if (event.type === 'laneRecovered') return info(stallText(event))
-  if (event.reason === 'versionUnsupported') return warn(unsupportedPeerText(nodeText(event.peer)))
   const lane = event.isSystem === true ? 'system' : event.lane
   return warn(
     `the ${lane} lane of ${nodeText(event.peer)} was closed: ${event.reason}; it will reopen on demand`,
@@ -93,6 +92,7 @@ const REJECTION_HINTS: Partial<Record<ConnectionRejected['reason'], string>> = {
   badMagic: '. If the peer is a skein node, enable `tls` on all nodes or on none',
   frameTooLarge: '. If the peer is a skein node, enable `tls` on all nodes or on none',
   unauthenticated: `. With \`tls\`, ${CERTIFICATE_RULES}`,
+  versionUnsupported: `. ${UPGRADE_STEP}`,
 }
 
 export const PORT_NAMES: Readonly<Record<NodeKind, string>> = {

@@ -1,13 +1,10 @@
 /** Chooses the log level of an event of a client or a standalone transport. */
 import { needsAction } from '../../base/options/default-logger.js'
 import type { Logger } from '../../base/options/types.js'
-import { unsupportedPeerText } from '../../wire/previous-release.js'
 import { isAnswered } from '../answered-failures.js'
-import { peerText } from '../failures.js'
 import { type LaneRecovered, type LaneStalled, stallText } from '../peers/stalled-lanes.js'
-import type { Sender } from '../types.js'
 
-/** Stalled lanes, unsupported peers, and handler errors that no caller receives are warnings. */
+/** Stalled lanes and handler errors that no caller receives are warnings. */
 export function logEvent(log: Logger, nodeId: string, event: { readonly type: string }): void {
   if (event.type === 'laneStalled') {
     const isMisconfigured = (event as LaneStalled).cause === 'largePackets'
@@ -16,14 +13,5 @@ export function logEvent(log: Logger, nodeId: string, event: { readonly type: st
   } else if (event.type === 'laneRecovered') log.info({ nodeId, event }, stallText(event as LaneRecovered))
   else if (event.type === 'handlerFailed' && !isAnswered(event))
     log.warn({ nodeId, event }, 'a handler failed')
-  else if (isVersionRefusal(event))
-    needsAction(log, 'SKEIN_LANE_REJECTED').warn({ nodeId, event }, unsupportedPeerText(peerText(event.peer)))
   else log.debug({ nodeId, event }, event.type)
-}
-
-function isVersionRefusal(event: {
-  type: string
-  reason?: unknown
-}): event is { type: string; peer: Sender } {
-  return event.type === 'laneRejected' && event.reason === 'versionUnsupported'
 }

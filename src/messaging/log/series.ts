@@ -32,10 +32,6 @@ export function callSeries(event: CallEvent, kind: NodeKind): Series | undefined
       `${count} more connection attempt(s) to ${formatAddress(event.address)} failed (${why})`
     return { level: 'info', windowMs: DIAL_WINDOW_MS, describe }
   }
-  if (event.type === 'laneRejected' && event.reason === 'versionUnsupported') {
-    const describe = (count: number) => `refused ${count} more connection(s) of unsupported releases`
-    return { level: 'warn', windowMs: DIAL_WINDOW_MS, describe }
-  }
   if (event.type === 'handlerFailed') return errorSeries(event)
   if (event.type === 'connectionRejected') return rejectionSeries(event, kind)
   return event.type === 'deadLetter' && event.reason !== 'closed' ? deadLetterSeries(event, kind) : undefined

@@ -15,6 +15,15 @@ for (const [digit, character] of DIGITS.entries()) DIGIT_OF[character] = digit
 /** Stands for a `Buffer` whose bytes are in the JSON. No other part is a boolean. */
 const BUFFER = true
 
+/** Takes the result of `valueForm`. Returns undefined if it has a `bigint` or a cycle, and so no JSON text. */
+export function jsonTextOf(form: unknown): string | undefined {
+  try {
+    return JSON.stringify(form)
+  } catch {
+    return undefined
+  }
+}
+
 /** Takes the result of `valueForm`, which must have a JSON text. Returns undefined if that text changes nothing. */
 export function annotationsOf(form: unknown): Uint8Array | undefined {
   const list: unknown[] = []

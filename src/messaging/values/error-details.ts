@@ -1,6 +1,5 @@
 /** The details of a declared error. They travel in headers, which have no room for annotations as whitespace. */
-import { compatibleJsonOf } from '../../wire/previous-release.js'
-import { annotated, annotationsOf, annotationsOfWhole } from './annotations.js'
+import { annotated, annotationsOf, annotationsOfWhole, jsonTextOf } from './annotations.js'
 import { valueForm } from './value-form.js'
 
 export interface EncodedDetails {
@@ -14,7 +13,7 @@ export interface EncodedDetails {
 export function encodeDetails(details: unknown): EncodedDetails {
   const form = valueForm(details)
   if (form === undefined) return { json: '', annotations: '' }
-  const json = compatibleJsonOf(form)
+  const json = jsonTextOf(form)
   const annotations = json === undefined ? annotationsOfWhole(form) : annotationsOf(form)
   return { json: json ?? 'null', annotations: Buffer.from(annotations ?? []).toString('base64') }
 }

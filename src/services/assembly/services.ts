@@ -9,7 +9,7 @@ import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
-import { FEATURES_RESPONSE, FEATURES_TOPIC } from '../../wire/previous-release.js'
+import { JOIN_CHECK_TOPIC } from '../../wire/previous-release.js'
 import { ArbiterAccess } from '../access/arbiter-access.js'
 import { StoreAccess, serveWithoutStore } from '../access/store-access.js'
 import { Authority } from '../authority/authority.js'
@@ -149,7 +149,7 @@ export class Services {
     // A node that holds no snapshots still counts in the quorum of the index of their holders.
     if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
     this.snapshots = resources.snapshots ? identifiedStore(resources.snapshots, runtime) : this.#replicated
-    runtime.cluster.handle(FEATURES_TOPIC, () => FEATURES_RESPONSE)
+    runtime.cluster.handle(JOIN_CHECK_TOPIC, () => {})
     this.#storeAccess = resources.snapshots && new StoreAccess(runtime, resources.snapshots)
     if (this.#storeAccess === undefined) serveWithoutStore(runtime)
     this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, resources.acceptOlderSnapshots)

@@ -11,7 +11,6 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { memberByUid } from '../../membership/model/member-index.js'
 import type { FailingType } from '../../messaging/metering/failing-types.js'
 import * as json from '../../wire/json.js'
-import { faultsIn } from '../../wire/previous-release.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import type { LocalFault } from '../units/operator/fault-tracker.js'
@@ -103,11 +102,11 @@ export class SharedWaits {
       const author = memberByUid(members, uidOf(record) ?? '')
       if (author?.reachability !== 'reachable' || author.uid === self.uid) return []
       const value = record.value as unknown as WaitReport
-      const { waits, omitted, calls, disk } = value
+      const { waits, omitted, faults, calls, disk } = value
       const report = {
         waits: Array.isArray(waits) ? waits.filter(isWait) : [],
         omitted: Number.isSafeInteger(omitted) ? omitted : 0,
-        faults: faultsIn(value).flatMap((fault) => json.read(FAULT, fault) ?? []),
+        faults: [faults].flat().flatMap((fault) => json.read(FAULT, fault) ?? []),
         calls: json.read(json.list(FAILING_TYPE), calls) ?? [],
         disk: typeof disk?.fault === 'string' && Number.isFinite(disk.sinceMs) ? disk : undefined,
       }

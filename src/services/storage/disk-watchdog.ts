@@ -140,7 +140,6 @@ export function watchedStorage(storage: Storage, watchdog: DiskWatchdog): Storag
       return parts.get(name)!
     },
     register: (name) => watchedRegister(registerIn(storage, name)),
-    markChanges: storage.markChanges && (() => watchdog.run({ isWrite: true }, () => storage.markChanges!())),
     close: () => watchdog.close(storage.close()),
   }
 }

@@ -6,7 +6,6 @@ import { join } from 'node:path'
 import { SkeinError } from '../../base/errors.js'
 import { text } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { writeChangesMarker } from './changes-marker.js'
 import { addChecksum, verifyChecksum } from './checksummed-value.js'
 import { bytesOf, type Database, type Operation } from './database.js'
 import { type OnFault, reasonOf, storageError, WriteMonitor } from './faults.js'
@@ -72,15 +71,6 @@ export class LevelStorage implements Storage {
     }
     this.#parts.set(name, part)
     return part
-  }
-
-  async markChanges(): Promise<void> {
-    this.#refuseIfClosed()
-    try {
-      await this.#writes.over(() => writeChangesMarker(join(this.dataDir, 'store')))
-    } catch (error) {
-      throw storageError(`${this.dataDir} cannot be written; its earlier data is intact`, error)
-    }
   }
 
   close(): Promise<void> {

@@ -5,14 +5,13 @@
  */
 import { rename, rm } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { CHANGES_MARKER, writeChangesMarker } from './changes-marker.js'
 import { addChecksum, verifyChecksum } from './checksummed-value.js'
 import type { Level, Operation } from './database.js'
 import { syncFolder } from './durable-file.js'
 import type { OnFault } from './faults.js'
 import type { LoggedWrite } from './level-batch.js'
 import { RECOVERY } from './storage.js'
-import { LOG, namesIn, numberOf, readLiveFiles, readWrites, TABLE } from './store-files.js'
+import { CHANGES_MARKER, LOG, namesIn, numberOf, readLiveFiles, readWrites, TABLE } from './store-files.js'
 
 export interface CheckOptions {
   /** Checks only what opening reads: the manifest and the logs. */
@@ -50,7 +49,6 @@ export async function recover(
   } finally {
     await level.close()
   }
-  if (names.includes(CHANGES_MARKER)) await writeChangesMarker(rescued)
   const setAside = `${path}.damaged-${new Date().toISOString().replaceAll(':', '')}`
   await rename(path, setAside)
   await rename(rescued, path)

@@ -13,8 +13,6 @@ export interface Storage {
   part(name: string): StoragePart
   /** A value in a preallocated file of this name. */
   register?(name: string): Register
-  /** Writes the marker of a store with saved changes. Storage in memory omits it. */
-  readonly markChanges?: (() => Promise<void>) | undefined
   /** Waits for pending writes. Never rejects. */
   close(): Promise<void>
 }

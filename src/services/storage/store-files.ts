@@ -1,11 +1,16 @@
 /** Lists and reads the files of a closed LevelDB. */
 import { readdir, readFile } from 'node:fs/promises'
 import { basename, join } from 'node:path'
-import { CHANGES_MARKER } from './changes-marker.js'
 import { type LoggedWrite, readBatch } from './level-batch.js'
 import { readLog, withoutTornEnd } from './level-log.js'
 import { type LiveFiles, liveFilesOf } from './level-manifest.js'
 import { type Entry, KEY_TRAILER_BYTES, readTable } from './level-table.js'
+
+/**
+ * A store of release 0.9.0 or earlier may contain this folder. It is named like a log, so every listing of a store
+ * must skip it. LevelDB ignores it, because its number exceeds 64 bits.
+ */
+export const CHANGES_MARKER = `${'9'.repeat(24)}.log`
 
 export const LOG = /^\d+\.log$/
 export const TABLE = /^\d+\.(ldb|sst)$/

@@ -95,7 +95,3 @@ describe('options', () => {
       expect(() => resolveBootstrapOptions({ ...given, [key]: value })).toThrow(key)
   })
 })
-
-it('an answer has the key `founder`, which the previous release requires', () => {
-  expect(contactJson(answerOf(1))).toHaveProperty('founder', null)
-})

@@ -1,10 +1,9 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { FRAMEWORK_LIMITS } from '../../../src/integrations/frameworks/limits.js'
 import { receivePackets, sendPacket } from '../../../src/integrations/frameworks/packets.js'
 import { MESSAGING_LIMITS } from '../../../src/messaging/limits.js'
 import type { TestClusterOptions } from '../../../src/node/subpaths/testing.js'
-import { MARKED_LIMITS } from '../../../src/wire/previous-release.js'
 import { nodesOf, SOON } from './support.js'
 
 async function pair(options?: TestClusterOptions) {
@@ -12,7 +11,7 @@ async function pair(options?: TestClusterOptions) {
   const [a, b] = nodes.nodes
   const heard: string[] = []
   const errors: unknown[] = []
-  const end = receivePackets(b, 'line', {
+  receivePackets(b, 'line', {
     deliver(bytes) {
       if (bytes[0] === 255) throw new Error('no')
       heard.push(`${bytes.at(-1)}x${bytes.length}`)
@@ -20,13 +19,7 @@ async function pair(options?: TestClusterOptions) {
     onError: (error) => errors.push(error),
   })
   const send = (fill: number, length: number) => sendPacket(a, b.self.uid, 'line', Buffer.alloc(length, fill))
-  /** Sends a large packet as the previous release does: the body, which keeps no order, and then its marker. */
-  const sendMarked = (fill: number, length: number) => {
-    const head = (kind: number) => Buffer.of(kind, fill, 0, 0, 0)
-    a.send(b.self.uid, 'large/line', Buffer.concat([head(1), Buffer.alloc(length, fill)]), { lane: 'large' })
-    a.send(b.self.uid, 'large/line', head(0))
-  }
-  return { nodes, a, b, heard, errors, send, sendMarked, end }
+  return { nodes, a, b, heard, errors, send }
 }
 
 test('the limits of the adapters match those of messaging', () => {
@@ -48,16 +41,6 @@ test('messages of all sizes keep their order, even if a handler throws', async (
   }
 })
 
-test('the marked packets of the previous release keep their order', async () => {
-  const { nodes, heard, send, sendMarked } = await pair()
-  sendMarked(1, 3_000_000)
-  send(2, 1)
-  sendMarked(3, 70_000)
-  send(4, 1)
-  await nodes.advanceUntil(() => heard.length === 4)
-  expect(heard).toEqual(['1x3000000', '2x1', '3x70000', '4x1'])
-})
-
 test('a message that is too large is refused, and the next does not wait for it', async () => {
   const { nodes, heard, send } = await pair({ messaging: { messageBytesMax: 100_000 } })
   expect(() => send(1, 200_000)).toThrow(expect.objectContaining({ code: 'ERR_SKEIN_FRAME_TOO_LARGE' }))
@@ -65,25 +48,6 @@ test('a message that is too large is refused, and the next does not wait for it'
   await nodes.advance(100)
   expect(heard).toEqual(['2x1'])
 })
-
-test.each(['its time is over', 'the receiver ends'])(
-  'messages behind a lost marked one are delivered when %s',
-  async (when) => {
-    const each = (index: number) => (index === 1 ? { messaging: { messageBytesMax: 100_000 } } : undefined)
-    const { nodes, b, heard, send, sendMarked, end } = await pair({ each })
-    const timers = vi.spyOn(globalThis, 'setTimeout')
-    onTestFinished(() => timers.mockRestore())
-    const lost = b.once('deadLetter')
-    sendMarked(1, 200_000)
-    send(2, 1)
-    expect(await nodes.advanceUntil(lost)).toMatchObject({ reason: 'refused' })
-    await nodes.advance(100)
-    expect(heard).toEqual([])
-    if (when === 'the receiver ends') end()
-    else timers.mock.calls.find(([, ms]) => ms === MARKED_LIMITS.waitMs)![0]()
-    expect(heard).toEqual(['2x1'])
-  },
-)
 
 test('a burst above the outbox limit arrives in order, each message in its own async context', async () => {
   const nodes = await nodesOf(2, { messaging: { outboxBytesMax: 400_000, highWaterBytes: 100_000 } })

@@ -41,7 +41,7 @@ const LARGEST: Shape = {
 function clusterOf(count: number, { member, metadata }: Shape) {
   const s = new Scene(2)
   const others = range(3, count)
-  const flags = { hasRecord: true, knowsQuorumSteps: true } as const
+  const flags = { hasRecord: true } as const
   s.state.merge(
     delta({
       members: others.map((n) => entry(n, member?.(n))),

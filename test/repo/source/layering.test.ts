@@ -25,23 +25,21 @@ const LAYERS: Readonly<Record<string, string>> = {
   transport: `${BASE} wire node:`,
   'transport/detectors': '',
   discovery: `${BASE} node:`,
-  'discovery/bootstrap': `${BASE} membership/founding wire/json wire/previous-release transport discovery node:`,
+  'discovery/bootstrap': `${BASE} membership/founding wire/json transport discovery node:`,
   messaging: `${BASE} wire transport discovery node: npm:flatbuffers`,
   cluster: 'base membership wire transport messaging node:',
 
   'services/storage': `${BASE} wire node: npm:classic-level`,
   'services/directory': `${SERVICE} services/storage node:`,
   'services/sessions': `${SERVICE} transport/limits services/storage`,
-  'services/authority/protocol':
-    'base/address base/hash base/boolean-result membership wire/previous-release',
+  'services/authority/protocol': 'base/address base/hash base/boolean-result membership',
   'services/authority': `${SERVICE} membership services/storage services/directory node:`,
   'services/snapshots': `${SERVICE} membership services/storage services/directory services/authority node:`,
   'services/access': `${SERVICE} services/storage services/directory services/authority services/snapshots`,
   'services/standby/protocol': 'base/address membership/model',
   'services/standby': `${SERVICE} services/authority`,
   'services/coordination': `${SERVICE} services/authority services/standby`,
-  'services/units/allocation':
-    'base/address base/hash membership/model services/units/limits wire/previous-release',
+  'services/units/allocation': 'base/address base/hash membership/model services/units/limits',
   'services/units': `${SERVICE} membership/downing services/directory services/authority services/standby services/coordination services/snapshots services/access node:`,
   'services/locks': `${SERVICE} services/directory services/authority services/standby services/coordination services/units`,
   'services/ownership': `${SERVICE} services/directory services/coordination services/units services/locks`,
@@ -63,7 +61,7 @@ const LAYERS: Readonly<Record<string, string>> = {
   node: 'base membership transport discovery messaging cluster services operate node:',
   'node/client': `${BASE} wire/data-frame wire/json transport messaging cluster services/directory services/units operate/client node/create-transport node:`,
   'integrations/arbiters': `${BASE} wire/json discovery cluster/lease node:`,
-  'integrations/frameworks': `${BASE} wire/previous-release messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
+  'integrations/frameworks': `${BASE} messaging cluster services/topics node node: npm:@nestjs npm:moleculer npm:socket.io-adapter`,
   cli: `${SERVICE} membership transport discovery services operate node integrations/arbiters node: npm:commander npm:ws
     npm:@bomb.sh/tab wire/previous-release`,
 

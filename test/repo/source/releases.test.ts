@@ -14,6 +14,7 @@ const READERS_OF_STORED_DATA: readonly string[] = [
   'src/services/sessions/store.ts',
   'src/services/snapshots/object/redis-key-spaces.ts',
   'src/services/storage/held-logs.ts',
+  'src/services/storage/store-files.ts',
   'src/services/units/sharding/shard-count.ts',
   'src/services/units/state-versions.ts',
   'src/services/units/state/stored-record.ts',

@@ -1,7 +1,6 @@
 /** Voters fail between the two commits of a change of voters (A4). The test ends each index copy. */
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import type { Member } from '../../../src/membership/model/model.js'
-import { AuthorityMachine } from '../../../src/services/authority/protocol/machine.js'
 import { type AuthorityRecord, holdersOf } from '../../../src/services/authority/protocol/record.js'
 import { aMember } from '../../support/members.js'
 import { LEASE_MS, Voters } from './machines.js'
@@ -120,21 +119,4 @@ test('under the basic rules, a new voter gets its first lease only after the ind
   voters.endCopy(true)
   voters.advance(LEASE_MS)
   expect(hasLease()).toBe(true)
-})
-
-test('every call and status names the rules, without which the previous release switches to the basic ones', () => {
-  using handle = vi.spyOn(AuthorityMachine.prototype, 'handle')
-  const voters = new Voters(2)
-  voters.show(voters.members)
-  voters.advance(LEASE_MS)
-  const sent = handle.mock.calls
-    .flatMap(([inputs]) => inputs)
-    .flatMap((input): object[] => {
-      if (input.type === 'status') return [{ type: 'status', ...input.status }]
-      return input.type === 'message' && 'round' in input.message ? [input.message] : []
-    })
-  const kinds = sent.map((one) => JSON.stringify(one, ['type', 'rules']))
-  expect([...new Set(kinds)].sort()).toEqual(
-    ['accept', 'prepare', 'status'].map((type) => JSON.stringify({ type, rules: 2 })),
-  )
 })

@@ -46,7 +46,7 @@ export class Voters {
   leaseMs = LEASE_MS
   /** Undefined: it equals `leaseMs`. */
   longLeaseMs: number | undefined
-  /** The nodeIds of the members whose answers lack the fields of R5 and R7, as those of 0.8.0 do. */
+  /** The nodeIds of the members whose answers lack the fields of R5 and R7. */
   readonly outdated = new Set<string>()
   /** The record of the latest index copy. */
   copying: AuthorityRecord | undefined

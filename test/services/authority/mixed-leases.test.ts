@@ -1,4 +1,4 @@
-/** The wait of a new coordinator (R5), and the lease time beside members of 0.8.0 (R7). */
+/** The wait of a new coordinator (R5), and the lease time beside members without fast failover (R7). */
 import { expect, test } from 'vitest'
 import { holdersOf } from '../../../src/services/authority/protocol/record.js'
 import { LEASE_MS, Voters } from './machines.js'

@@ -9,7 +9,7 @@ function refusalOf(
   reason: RefusalReason,
   more: { detail?: number; dial?: number } = {},
 ): Uint8Array {
-  return encodeRefusal({ uid, reason, versionMin: 1, versionMax: 1, detail: 0, dial: 0, ...more })
+  return encodeRefusal({ uid, reason, versionMin: 2, versionMax: 2, detail: 0, dial: 0, ...more })
 }
 
 export function diallingContract(context: ContractContext): void {

@@ -38,8 +38,8 @@ const PROOF_FLAG = 1
 export function fakeHello(identity: FakeIdentity & { uid: Uid }): Hello {
   const address = identity.address ?? NOWHERE
   return {
-    versionMin: identity.versionMin ?? 1,
-    versionMax: identity.versionMax ?? 1,
+    versionMin: identity.versionMin ?? 2,
+    versionMax: identity.versionMax ?? 2,
     uid: identity.uid,
     dial: identity.dial ?? 1,
     cluster: identity.cluster ?? 'contract',

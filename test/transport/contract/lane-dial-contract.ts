@@ -142,7 +142,7 @@ export function laneDialContract(context: ContractContext): void {
       const dialled = await linkedToFake(context)
       const lane = await laneMet(context, dialled)
       const { uid } = dialled.peer
-      lane.send(encodeRefusal({ uid, reason, versionMin: 1, versionMax: 1, detail: 0, dial: 9 }))
+      lane.send(encodeRefusal({ uid, reason, versionMin: 2, versionMax: 2, detail: 0, dial: 9 }))
       await expectFailed(context, dialled, 'handshake')
     })
 

@@ -17,7 +17,7 @@ export function refusalContract(context: ContractContext): void {
     it.each([
       ['clusterMismatch', { cluster: 'another' }],
       ['versionUnsupported', { versionMin: 3, versionMax: 9 }],
-      ['versionUnsupported', { versionMin: 0, versionMax: 0 }],
+      ['versionUnsupported', { versionMin: 1, versionMax: 1 }],
     ] as const)('a hello is refused with %s', async (reason, identity) => {
       const { harness, open } = context
       const node = await startNode(harness, open)
@@ -28,7 +28,7 @@ export function refusalContract(context: ContractContext): void {
       expect(refusal).toMatchObject({
         uid: node.uid,
         reason: RefusalReason[reason],
-        versionMin: 1,
+        versionMin: 2,
         versionMax: 2,
       })
       await harness.waitFor(() => peer.stream.ended, 'the socket to be shut down')

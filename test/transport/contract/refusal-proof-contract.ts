@@ -25,8 +25,8 @@ function structOf(refusal: Partial<RefusalBody>): Uint8Array {
   const frame = encodeRefusal({
     uid: freshUid(),
     reason: RefusalReason.quarantined,
-    versionMin: 1,
-    versionMax: 1,
+    versionMin: 2,
+    versionMax: 2,
     detail: refusal.reason === undefined ? QuarantineReason.deathWatch : 0,
     dial: 0,
     ...refusal,

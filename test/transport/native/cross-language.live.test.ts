@@ -29,7 +29,7 @@ const uid = fc
 const { nonceBytes } = TRANSPORT_LIMITS
 const hellos: fc.Arbitrary<Hello> = fc.record(
   {
-    versionMin: fc.constant(1),
+    versionMin: fc.constant(2),
     versionMax: fc.integer({ min: 1, max: 65_535 }),
     uid,
     dial: fc.integer({ min: 1, max: 0xffff_ffff }),

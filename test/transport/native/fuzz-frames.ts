@@ -15,7 +15,7 @@ const FRAMES_PER_CONNECTION_MAX = 30
 const FRIEND_UID = '0123456789abcdef'
 
 const helloOf = (uid: string, more: Partial<Hello> = {}): Hello => ({
-  ...{ versionMin: 1, versionMax: 1, uid, dial: 1, cluster: 'test', nodeId: 'peer' },
+  ...{ versionMin: 2, versionMax: 2, uid, dial: 1, cluster: 'test', nodeId: 'peer' },
   ...{ bind: PEER_ADDRESS, advertised: PEER_ADDRESS, dialed: OWN_ADDRESS },
   ...more,
 })

@@ -23,7 +23,7 @@ const CRC_AT = 4
 export const READY = encodeFrame(FrameKind.ready)
 
 const refusalOf = (reason: RefusalReason) =>
-  encodeRefusal({ uid: PEER_UID, reason, versionMin: 1, versionMax: 1, detail: 1, dial: 7 })
+  encodeRefusal({ uid: PEER_UID, reason, versionMin: 2, versionMax: 2, detail: 1, dial: 7 })
 
 export const REFUSALS = [RefusalReason.busy, RefusalReason.superseded, RefusalReason.shuttingDown].map(
   refusalOf,

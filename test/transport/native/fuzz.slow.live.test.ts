@@ -24,8 +24,8 @@ const ROUNDS = 150
 const uid = freshUid()
 const here = { host: '127.0.0.1', port: 9 }
 const hello = encodeHello(FrameKind.hello, {
-  versionMin: 1,
-  versionMax: 1,
+  versionMin: 2,
+  versionMax: 2,
   uid,
   dial: 1,
   cluster: 'contract',
@@ -45,8 +45,8 @@ const conversation = Buffer.concat([
   encodeRefusal({
     uid,
     reason: RefusalReason.busy,
-    versionMin: 1,
-    versionMax: 1,
+    versionMin: 2,
+    versionMax: 2,
     detail: 0,
     dial: 0,
   }),

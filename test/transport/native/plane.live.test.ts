@@ -17,7 +17,7 @@ function makePlane(): NativePlane {
 function hello(): Uint8Array {
   const address = { bind: PEER_ADDRESS, advertised: PEER_ADDRESS, dialed: OWN_ADDRESS }
   const identity = { uid: PEER_UID, cluster: 'test', nodeId: 'peer' }
-  return encodeHello(FrameKind.hello, { versionMin: 1, versionMax: 1, dial: 1, ...identity, ...address })
+  return encodeHello(FrameKind.hello, { versionMin: 2, versionMax: 2, dial: 1, ...identity, ...address })
 }
 
 /** A link that came in. */

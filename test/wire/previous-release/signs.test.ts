@@ -1,18 +1,15 @@
-/** Each row of "What 0.8.0 must still receive" in docs/internals/protocol.md. `stored.io.test.ts` has the others. */
+/** What 0.9.0 reads in the messages of this release. `stored.io.test.ts` covers its files. */
 
-import { ByteBuffer } from 'flatbuffers'
 import { expect, test } from 'vitest'
 import { memoryArbiter } from '../../../src/cluster/lease/memory-arbiter.js'
 import type { Message } from '../../../src/membership/model/messages.js'
 import { dispatch, keepMajority, message, on } from '../../../src/node/index.js'
-import { BODY_AT, DATA_LENGTH_BYTES } from '../../../src/wire/data-frame.js'
-import { Message as Root } from '../../../src/wire/generated/message.js'
 import { decodeMessage } from '../../../src/wire/messages.js'
 import { World, work } from '../../messaging/instances/world.js'
 import { testCluster } from '../../support/test-cluster.js'
-import { FLAGS, tapNetwork } from './tap.js'
+import { tapNetwork } from './tap.js'
 
-/** A node of 0.8.0 takes a missing handler on these for an older release. */
+/** A node of 0.9.0 sends requests on these. */
 const SYSTEM_TOPICS = [
   ...['lock-holder', 'relay', 'ask', 'view', 'authority', 'ownership', 'access:snapshots'],
   ...['index', 'append', 'reads-changes'].map((name) => `snapshots:${name}`),
@@ -24,20 +21,8 @@ function decoded<T extends Message['type']>(control: readonly Uint8Array[], type
   return control.flatMap((bytes) => {
     const result = decodeMessage(bytes)
     const isWanted = result.ok && result.message.type === type
-    return isWanted ? [{ ...(result.message as Extract<Message, { type: T }>), bytes }] : []
+    return isWanted ? [result.message as Extract<Message, { type: T }>] : []
   })
-}
-
-/** The frames of these writes whose body is a JSON object. */
-function jsonBodies(writes: readonly Buffer[]): Record<string, unknown>[] {
-  const bodies = []
-  for (const bytes of writes)
-    for (let at = 0, end = 0; at < bytes.length; at = end) {
-      end = at + DATA_LENGTH_BYTES + bytes.readUInt32LE(at)
-      const text = bytes.toString('utf8', at + BODY_AT, end)
-      if (/^\{".*\}$/s.test(text)) bodies.push(JSON.parse(text))
-    }
-  return bodies
 }
 
 /** Three seeds that start together, and a singleton that has saved its state on their disks. */
@@ -48,7 +33,6 @@ async function working() {
     snapshots: 'replicated',
     seeds,
     setup: (node) => {
-      node.handle('ping', () => '')
       node.singleton('job', {
         state: { count: 0 },
         handle: dispatch(on(add, (step, job) => (job.count += step))),
@@ -64,8 +48,6 @@ test('membership messages', async () => {
   const { sent, cluster } = await working()
   await using _ = cluster
   const joins = decoded(sent.control, 'join')
-  const redraws = joins.map(({ bytes }) => Root.getRootAsMessage(new ByteBuffer(bytes)).reply())
-  expect(new Set(redraws)).toEqual(new Set([true]))
   expect(new Set(joins.map(({ request }) => request.knowsQuorumSteps))).toEqual(new Set([true]))
   expect(new Set(decoded(sent.control, 'initJoinNack').map(({ named }) => typeof named))).toEqual(
     new Set(['string']),
@@ -90,7 +72,7 @@ test('the card by which two clusters meet', async () => {
     setup: undefined,
   })
   await cluster.advance(60_000)
-  const acks = decoded(sent.control, 'initJoinAck').map(({ bytes: _, ...ack }) => ack)
+  const acks = decoded(sent.control, 'initJoinAck')
   expect(acks).toContainEqual(expect.objectContaining({ evidence: expect.anything() }))
   expect(acks).toContainEqual(
     expect.objectContaining({ lineage: expect.anything(), members: expect.any(Array) }),
@@ -100,24 +82,9 @@ test('the card by which two clusters meet', async () => {
 test('lanes, and the messages of the services', async () => {
   const { sent, cluster } = await working()
   await using _ = cluster
-  await cluster.advanceUntil(cluster.nodes[0].requestAll('ping', '', { directMax: 1 }).collect())
-  expect(new Set(sent.resumeFlags)).toEqual(new Set([FLAGS['0.8.0']]))
+  expect(new Set(sent.resumeFlags)).toEqual(new Set([0xf9]))
   const traffic = Buffer.concat(sent.lanes).toString('latin1')
-  for (const sign of ['"renews":true', '"tenure":1', '"wantsDetails":true'])
-    expect(traffic.includes(sign), sign).toBe(true)
-})
-
-test('calls and statuses of the authority', async () => {
-  const { sent, cluster } = await working()
-  await using _ = cluster
-  const messages = jsonBodies(sent.lanes)
-  const kinds = {
-    prepare: messages.filter((body) => body['type'] === 'prepare'),
-    accept: messages.filter((body) => body['type'] === 'accept'),
-    status: messages.filter((body) => 'usesMargins' in body),
-  }
-  for (const [kind, bodies] of Object.entries(kinds))
-    expect(new Set(bodies.map((body) => body['rules'])), kind).toEqual(new Set([2]))
+  for (const sign of ['"renews":true', '"tenure":1']) expect(traffic.includes(sign), sign).toBe(true)
 })
 
 test('system topics', async () => {
@@ -131,8 +98,6 @@ test('system topics', async () => {
   const copy = b!.stream(a!.self, 'skein:snapshots:copy')[Symbol.asyncIterator]().next()
   expect(await cluster.advanceUntil(copy.catch(({ code }) => code))).not.toBe('ERR_SKEIN_NO_HANDLER')
   await expect(ask('skein:unknown')).rejects.toMatchObject({ code: 'ERR_SKEIN_NO_HANDLER' })
-  const features = Buffer.from(await ask('skein:snapshots:reads-changes')).toString()
-  expect(features.split(' ')).toEqual(['redisKeyPrefix', 'accessChecks'])
 })
 
 test('a member without a disk is a witness', async () => {
@@ -154,9 +119,6 @@ test('standalone transports', async () => {
   const sent = tapNetwork()
   const world = new World()
   await world.instance('callee')
-  const listening = await world.instance('listening')
-  await world.settle(listening.request('callee:7355', work, {}))
-  expect(sent.control).toContainEqual(Uint8Array.of(0))
   const caller = await world.start()
   await world.settle(caller.request('callee:7355', work, {}))
   expect(sent.links.map(({ peer }) => peer.address)).toContainEqual({ host: `caller%${caller.uid}`, port: 9 })

@@ -6,7 +6,6 @@
  * docs/internals/rules.md.
  */
 import { type Address, formatAddress } from '../../../base/address.js'
-import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import { ENDED_HISTORIES_MAX } from './acceptor.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Context } from './context.js'
@@ -61,11 +60,6 @@ export class Candidate {
     const { peers, arbiter, settings } = context
     const answered = peers.currentSince(this.#firstRound)
     this.probed = []
-    const unleased = answered.flatMap(({ member, status }) => (status.usesMargins ? member : []))
-    if (unleased.length > 0) {
-      this.wait = { ...waitFor('members', unleased), cause: 'noLeases' }
-      return undefined
-    }
     if (arbiter !== undefined) return this.#takeFromArbiter(context, arbiter, answered)
     // Safety (A8): the new coordinator lists every other history in reach as a loser, so earlier answers count too.
     const record = winnerOf(context, peers.recordsInReach(), answered)
@@ -82,9 +76,9 @@ export class Candidate {
     return this.#reportWaitIfSlow(context, 'members', membersBesides(context, promised))
   }
 
-  /** `withoutLeases`: the members that lack this protocol's handler. They are not called again. */
-  poll(context: Context, withoutLeases: ReadonlySet<string>): void {
-    const [firstWithoutLeases] = withoutLeases
+  /** `mismatched`: the members that differ in having an arbiter. They are not called again. */
+  poll(context: Context, mismatched: ReadonlySet<string>): void {
+    const [firstMismatched] = mismatched
     const { peers, nowMs, retryMs } = context
     if (nowMs >= this.#polledAtMs + 2 * retryMs) {
       this.#polledAtMs = nowMs
@@ -96,12 +90,11 @@ export class Candidate {
     const known = record ?? (wait === undefined ? this.own : undefined)
     const call: Prepare = {
       type: 'prepare',
-      ...AUTHORITY_EXTRAS,
       round: peers.round,
       stamp: known && stampOf(known),
       term,
       wait,
-      legacy: firstWithoutLeases,
+      legacy: firstMismatched,
     }
     let withRecord: Prepare | undefined
     const callOf = (peer: Peer): Prepare => {
@@ -109,9 +102,7 @@ export class Candidate {
       withRecord ??= { ...call, patch: patchOf(record) }
       return withRecord
     }
-    context.wakeAt(
-      Math.min(peers.call(callOf, nowMs, retryMs, withoutLeases), this.#polledAtMs + 2 * retryMs),
-    )
+    context.wakeAt(Math.min(peers.call(callOf, nowMs, retryMs, mismatched), this.#polledAtMs + 2 * retryMs))
   }
 
   /** A1: `base` is at least as new as the record of each voter that has promised. */

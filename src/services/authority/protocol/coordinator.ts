@@ -4,7 +4,6 @@
  * what it writes, and `LeaseGrants` which members get a lease. Its term ends if it sees a higher one, loses
  * its quorum, or is not confirmed for one long lease. Rule numbers refer to docs/internals/rules.md.
  */
-import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Victory } from './candidate.js'
 import type { Context } from './context.js'
@@ -292,7 +291,6 @@ export class Coordinator {
     peers.learn(record)
     const call: Accept = {
       type: 'accept',
-      ...AUTHORITY_EXTRAS,
       round: peers.round,
       stamp: stampOf(record),
       isCommitted: this.committed === record,

@@ -4,7 +4,6 @@
  * refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../base/address.js'
-import { AUTHORITY_EXTRAS } from '../../../wire/previous-release.js'
 import type { Acceptor } from './acceptor.js'
 import { HeldLease } from './held-lease.js'
 import type { AuthoritySettings, Emit } from './machine-io.js'
@@ -80,8 +79,8 @@ export class Follower {
     this.hasNews = true
   }
 
-  /** Safety: members without leases assign work by themselves, so this one runs none beside them. */
-  waitForLeases(wait: Wait): void {
+  /** Safety: members that differ in having an arbiter have their own leases, so no work runs beside them. */
+  waitForMismatched(wait: Wait): void {
     this.wait = wait
     this.stuck = undefined
     this.#isForced = false
@@ -89,8 +88,8 @@ export class Follower {
   }
 
   /**
-   * `mayVote` is false while this node knows of a member without leases. Returns true if
-   * this member has accepted the caller's record.
+   * `mayVote` is false while this node knows of a member that differs in having an arbiter. Returns true
+   * if this member has accepted the caller's record.
    */
   called(from: Uid, call: Call, ticket: number, mayVote: boolean, nowMs: number): boolean {
     // Leases depend on the answers to an elected coordinator. Any other caller needs the votes on disk.
@@ -171,7 +170,6 @@ export class Follower {
       lacksMemory: settings.lacksMemory || undefined,
       ...(record === undefined && settings.diskPast()),
       isDiskBehind: !acceptor.isStored,
-      ...AUTHORITY_EXTRAS,
       isIndexBehind: settings.isIndexBehind() || acceptor.hasWriteFailed || undefined,
       isRetiring: this.#isRetiring || undefined,
       quietMs: quietMs || undefined,

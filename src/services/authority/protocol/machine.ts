@@ -27,8 +27,8 @@ const OWN_TICKET = -1
 
 export class AuthorityMachine {
   follower: Follower
-  /** The members that lack this protocol's handler: their `arbiter` differs, or their release needs no leases. */
-  readonly #withoutLeases = new Set<Uid>()
+  /** The members that differ from this one in having an arbiter, and have got past `ArbiterCheck`. */
+  readonly #mismatched = new Set<Uid>()
   readonly #settings: AuthoritySettings
   readonly #acceptor: Acceptor
   readonly #peers: Peers
@@ -178,7 +178,7 @@ export class AuthorityMachine {
       case 'status':
         return this.#peers.receive(input.from, input.status, nowMs - this.#pausedMs)
       case 'unsupported':
-        return this.#noteWithoutLeases(input.from)
+        return this.#noteMismatch(input.from)
       case 'stored':
         return this.#acceptor.stored(input.isWritten)
       case 'indexCopied':
@@ -217,13 +217,13 @@ export class AuthorityMachine {
     }
     this.#view = view
     this.#peers.setMembers(view.members)
-    for (const uid of this.#withoutLeases) {
+    for (const uid of this.#mismatched) {
       if (this.#peers.has(uid)) continue
-      this.#withoutLeases.delete(uid)
+      this.#mismatched.delete(uid)
       this.follower.hasNews = true
       this.follower.wait = undefined
     }
-    if (this.#withoutLeases.size > 0) this.#waitForLeases()
+    if (this.#mismatched.size > 0) this.#waitForMismatched()
     this.#choice.see(view.members, this.#declining)
     this.#chooseCoordinator(nowMs)
   }
@@ -235,9 +235,9 @@ export class AuthorityMachine {
   #receive(from: Uid, message: Message, ticket: number, nowMs: number): void {
     const isMember = this.#peers.has(from)
     if (isMember && (message.type === 'prepare' || message.type === 'accept')) {
-      if (message.type === 'prepare' && message.legacy !== undefined) this.#noteWithoutLeases(message.legacy)
+      if (message.type === 'prepare' && message.legacy !== undefined) this.#noteMismatch(message.legacy)
       if (message.type === 'accept' && message.isCommitted) this.#waitsSinceMs = undefined
-      const isAccepted = this.follower.called(from, message, ticket, this.#withoutLeases.size === 0, nowMs)
+      const isAccepted = this.follower.called(from, message, ticket, this.#mismatched.size === 0, nowMs)
       const accepted = isAccepted ? this.record : undefined
       const untilMs = nowMs - this.#pausedMs + precedenceMs(this.record?.leaseMs ?? 0)
       return this.#choice.called(from, message, accepted, untilMs)
@@ -256,16 +256,16 @@ export class AuthorityMachine {
     this.#choice.granted(other, grant.leaseMs, nowMs - this.#pausedMs)
   }
 
-  #noteWithoutLeases(uid: Uid): void {
+  #noteMismatch(uid: Uid): void {
     if (!this.#peers.has(uid)) return
-    if (this.#withoutLeases.size === 0) this.#role = this.#waitsSinceMs = undefined
-    this.#withoutLeases.add(uid)
-    this.#waitForLeases()
+    if (this.#mismatched.size === 0) this.#role = this.#waitsSinceMs = undefined
+    this.#mismatched.add(uid)
+    this.#waitForMismatched()
   }
 
-  #waitForLeases(): void {
-    const members = [...this.#withoutLeases].map((uid) => this.#peers.get(uid)!.member)
-    this.follower.waitForLeases({ ...waitFor('members', members), cause: 'noLeases' })
+  #waitForMismatched(): void {
+    const members = [...this.#mismatched].map((uid) => this.#peers.get(uid)!.member)
+    this.follower.waitForMismatched({ ...waitFor('members', members), cause: 'noLeases' })
   }
 
   #step(nowMs: number): void {
@@ -306,7 +306,7 @@ export class AuthorityMachine {
         ? this.#role
         : new Candidate(context, this.#usedTerm, this.#acceptor.votes.record)
     const waitedMs = context.nowMs - (this.#waitsSinceMs ?? context.nowMs)
-    const victory = this.#withoutLeases.size === 0 ? candidate.tryToWin(context, waitedMs) : undefined
+    const victory = this.#mismatched.size === 0 ? candidate.tryToWin(context, waitedMs) : undefined
     if (victory !== undefined) {
       this.#usedTerm = victory.record.term
       this.#role = new Coordinator(context, victory)
@@ -316,13 +316,13 @@ export class AuthorityMachine {
     this.#role = candidate
     if (this.#arbiter?.isKnown === false && this.#arbiter.failure !== undefined)
       candidate.wait = waitFor('arbiter', [], this.#arbiter.failure)
-    candidate.poll(context, this.#withoutLeases)
+    candidate.poll(context, this.#mismatched)
   }
 
   /** Repeats until the coordinator has called. This also starts the protocol there. */
   #wakeCoordinator(context: Context): void {
     const { follows: to, hasNews } = this.follower
-    if (to === undefined || !hasNews || this.#withoutLeases.has(to)) {
+    if (to === undefined || !hasNews || this.#mismatched.has(to)) {
       this.#wakeSentAtMs = Number.NEGATIVE_INFINITY
       return
     }

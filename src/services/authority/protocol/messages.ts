@@ -60,7 +60,7 @@ export interface Prepare extends Round {
   readonly type: 'prepare'
   readonly term?: number | undefined
   readonly wait?: Wait | undefined
-  /** A member without leases. No member votes while it stays. The name is a key on the wire. */
+  /** A member that differs in having an arbiter. No member votes while it stays. The name is a key on the wire. */
   readonly legacy?: Uid | undefined
 }
 
@@ -113,7 +113,7 @@ export interface Status {
   readonly promisedTo: Uid
   readonly stamp?: Stamp | undefined
   readonly record?: RecordPatch | undefined
-  /** Histories whose record this member has discarded, to use an arbiter or no leases. */
+  /** Histories whose record this member has discarded, to use an arbiter. */
   readonly discarded: readonly string[]
   /** The member's own choice of coordinator. */
   readonly follows?: Uid | undefined
@@ -121,10 +121,8 @@ export interface Status {
   readonly termMin: number
   /** The member has stopped all work for good (A6). */
   readonly isReleased: boolean
-  /** On this member, an operator has allowed a new history (A7c). A `timer` counts for nothing (D6). */
-  readonly force?: 'operator' | 'timer' | undefined
-  /** The member may run work without a lease. */
-  readonly usesMargins?: boolean | undefined
+  /** On this member, an operator has allowed a new history (A7c). */
+  readonly force?: 'operator' | undefined
   /** D4: it would forget a history in a restart, and nobody has accepted that risk. */
   readonly lacksMemory?: boolean | undefined
   /** U1, from a member without a record: the disks that it waits for, and the former nodeIds of its own. */

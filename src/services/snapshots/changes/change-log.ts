@@ -21,7 +21,6 @@ export class ChangeLog {
   readonly #part: StoragePart
   readonly #recent = new RecentChanges()
   #nextSequence = 0
-  #marked: Promise<void> | undefined
   /** The sequence numbers of failed appends. The records may exist, so the next deletion includes them. */
   readonly #failed = new Set<number>()
 
@@ -95,11 +94,6 @@ export class ChangeLog {
 
   /** Resolves when the records are synced. */
   async append(entries: readonly LogEntry[]): Promise<readonly Link[]> {
-    this.#marked ??= this.#storage.markChanges?.().catch((error) => {
-      this.#marked = undefined
-      throw error
-    })
-    await this.#marked
     const first = this.#nextSequence
     this.#nextSequence += entries.length
     try {

@@ -14,7 +14,6 @@ import { memberByUid } from '../../../membership/model/member-index.js'
 import { memoized } from '../../../membership/model/memoized.js'
 import type { ClusterState, Member, MemberStatus } from '../../../membership/model/model.js'
 import { siteOf } from '../../../membership/model/site.js'
-import { isObsoleteOffer } from '../../../wire/previous-release.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { ASSIGNMENT_MAX, fencingToken, type TermStart, termAt, termOf } from './fencing-token.js'
 import {
@@ -362,7 +361,7 @@ export class Coordinator {
       for (const [group, offer] of this.#peers.get(uid)?.offers ?? []) {
         const candidate = { uid, nodeId, host: address.host, site, appVersion, upNumber, offer }
         const known = groups.get(group)
-        if (member.status !== 'up' || isObsoleteOffer(group)) continue
+        if (member.status !== 'up') continue
         if (known === undefined) groups.set(group, [candidate])
         else if (offersMatch((known[0] as Candidate).offer, offer)) known.push(candidate)
         else refused.push(group)

@@ -5,7 +5,6 @@
 
 import { isUid } from '../../../base/address.js'
 import * as json from '../../../wire/json.js'
-import { REPORT_EXTRAS } from '../../../wire/previous-release.js'
 import type { AllocationMessage, Term } from '../allocation/machine-io.js'
 import type { Offer, StandBy } from '../allocation/offer.js'
 import { UNIT_LIMITS } from '../limits.js'
@@ -54,8 +53,7 @@ const MESSAGE = json.variants<AllocationMessage>({
 })
 
 export function encodeAllocation(message: AllocationMessage): Uint8Array {
-  const extras = message.type === 'report' && REPORT_EXTRAS
-  return Buffer.from(JSON.stringify({ ...(MESSAGE.write(message) as object), ...extras }))
+  return Buffer.from(JSON.stringify(MESSAGE.write(message)))
 }
 
 export const decodeAllocation = (bytes: Uint8Array) => json.decode(MESSAGE, bytes)

@@ -1,13 +1,13 @@
-import { cp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { cp, mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { keepMajority } from '../../../../src/membership/downing/strategies/keep-majority.js'
 import { diskBackendIn } from '../../../../src/services/snapshots/disk/disk-backend.js'
 import { folderOf } from '../../../../src/services/snapshots/format/file-names.js'
 import type { SnapshotClaim } from '../../../../src/services/snapshots/snapshot-store.js'
-import { CHANGES_MARKER } from '../../../../src/services/storage/changes-marker.js'
 import type { OnFault } from '../../../../src/services/storage/faults.js'
 import { openStorage } from '../../../../src/services/storage/open-storage.js'
+import { CHANGES_MARKER } from '../../../../src/services/storage/store-files.js'
 import { folderForTest } from '../../../support/folders.js'
 import { changedAt } from '../../storage/level-files.js'
 import { failure } from '../../units/scripted-node.js'
@@ -41,9 +41,10 @@ async function damaged(folder: string, within: string, name: RegExp, damage: (by
   const copy = folderForTest()
   await cp(folder, copy, { recursive: true })
   const path = join(copy, within, (await readdir(join(copy, within))).find((one) => name.test(one))!)
+  // The check and the recovery must skip the folder that earlier releases wrote.
+  await mkdir(join(copy, 'store', CHANGES_MARKER))
   await writeFile(path, damage(await readFile(path)))
   await using node = await open(copy, 'b')
-  expect(await readdir(join(copy, 'store'))).toContain(CHANGES_MARKER)
   return { contents: contentsOf(node.claim.snapshot?.bytes), isReported: node.faults.length > 0 }
 }
 
@@ -158,9 +159,8 @@ describe.each(['file', 'change'])('if the latest %s is corrupt on the only reach
   })
 })
 
-test('a corrupt store causes a wait for an absent holder, even without the marker', async () => {
+test('a corrupt store causes a wait for an absent holder', async () => {
   const { folder } = await killed()
-  await rm(join(folder, 'store', CHANGES_MARKER), { recursive: true })
   for (const name of await readdir(join(folder, 'store')))
     if (name.endsWith('.log')) await writeFile(join(folder, 'store', name), Buffer.alloc(100, 1))
   await writeFile(join(folder, 'store', 'CURRENT'), '')

@@ -30,21 +30,20 @@ class Platter {
   /** Delays the writes of files. */
   slowFiles: Promise<void> | undefined
   /** Called before each write. `true` fails it, and `'late'` fails a log write that has taken effect. */
-  fails: (kind: 'file' | 'log' | 'marker') => boolean | 'late' = () => false
+  fails: (kind: 'file' | 'log') => boolean | 'late' = () => false
 
   constructor(
     readonly files: MemorySnapshots = new Map(),
     readonly log = new Map<string, Uint8Array>(),
-    public isMarked = false,
   ) {}
 
   copy(): Platter {
-    return new Platter(new Map(this.files), new Map(this.log), this.isMarked)
+    return new Platter(new Map(this.files), new Map(this.log))
   }
 
   parts() {
     const { log } = this
-    const write = async (kind: 'file' | 'log' | 'marker', effect = () => {}) => {
+    const write = async (kind: 'file' | 'log', effect = () => {}) => {
       await nextTurn()
       if (kind === 'file') await this.slowFiles
       const failure = this.fails(kind)
@@ -55,7 +54,6 @@ class Platter {
     const storage: Storage = {
       dataDir: 'data',
       close: async () => {},
-      markChanges: () => write('marker', () => void Object.assign(this, { isMarked: true })),
       part: () => ({
         get: async (key) => log.get(key),
         async *entries() {
@@ -145,7 +143,6 @@ test.each([false, true, 'late'] as const)(
       expect(history[0]?.version ?? 0).toBeGreaterThanOrEqual(acknowledged)
       for (const { fence, version, contents } of history)
         expect(contents).toEqual(versions.get(`${fence} ${version}`))
-      if (!left.isMarked) expect(await historyOf(left.withoutLog())).toEqual(history)
       expect(left.faults).toEqual([])
     }
   },
