@@ -213,7 +213,7 @@ class Calls<To> {
       if (peer !== undefined) return NamedPeer.currentLinkOf(peer)
       return isSystemTopic(topic) ? this.resolveSystem(to, isStream) : this.resolve(to)
     } catch (error) {
-      this.topics.meter.suspect('out', topic, error)
+      this.topics.meter.noteFailure('out', topic, error)
       throw about(error, peer && NamedPeer.lastLinkOf(peer).sender, topic, false)
     }
   }

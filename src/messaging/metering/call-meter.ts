@@ -140,7 +140,7 @@ export class CallMeter {
   }
 
   /** Reports the failure of a handler or of an attempt, also while the meter is off. It counts nothing. */
-  suspect(direction: CallName['direction'], type: string, error?: unknown, unit = ''): void {
+  noteFailure(direction: CallName['direction'], type: string, error?: unknown, unit = ''): void {
     if (this.#failing === undefined) return
     const isFailure =
       direction === 'in'
@@ -180,7 +180,7 @@ export class CallMeter {
     const startedMs = this.isOn ? this.nowMs() : undefined
     const onEnded: StreamEnded = (failure) => {
       if (call !== undefined) this.#end(call, startedMs, failure ? outcomeOfStream(failure.error) : SUCCESS)
-      else if (failure !== undefined) this.suspect('out', topic, failure.error)
+      else if (failure !== undefined) this.noteFailure('out', topic, failure.error)
     }
     try {
       const stream =

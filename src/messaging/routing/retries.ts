@@ -77,7 +77,7 @@ export function withOneMember<T>(
 /** Counts and throws the error of a call that finds no eligible member. */
 export function failWithoutMember({ options, ports, pool, counters }: Routing, topic: string): never {
   counters.withoutMember += 1
-  ports.meter.suspect('out', topic)
+  ports.meter.noteFailure('out', topic)
   if (ports.targets !== undefined) throw ports.targets.unavailable(topic)
   const { dataCenter, role } = options
   const where = dataCenter === undefined ? '' : ` in data centre ${dataCenter}`

@@ -1,15 +1,15 @@
 /**
  * Multiplexes the bidirectional streams with one peer over one connection, the *large lane*, as HTTP/2 does. This table
- * opens, accepts and refuses streams, passes each incoming frame to its stream, and fails streams if the connection
- * does. `writer` sends all frames: they wait in the lane's `outbox` until the peer acknowledges them.
+ * opens, accepts and refuses streams, passes each incoming frame to its stream, and fails streams whose frames are lost.
+ * `writer` sends all frames. They wait in the lane's `outbox` until the peer acknowledges them, so they survive a reconnect.
  *
  * A stream is in the table from its `streamOpen` frame until both sides have sent `streamEnd`, or until it is aborted,
  * usually with a `streamReset`. Its opener assigns the id and does not reuse it, so a late frame finds no stream, and is
  * ignored. Each side may send as many bytes as it has *credit*: `streamOpen` and `streamAccept` carry the initial
  * window, and `streamCredit` returns what the reader has consumed.
  *
- * `link` stands for the peer, and `link.association` has the state of its connections. `link.endpoint` has what all
- * peers share, such as options, handlers and the clock.
+ * `link` stands for the peer, `link.sender` names it, and `link.association` has its connections. `link.endpoint` has
+ * what all peers share, such as options, handlers and the clock.
  */
 
 import { SkeinError } from '../../base/errors.js'
@@ -209,7 +209,7 @@ export class StreamTable implements StreamHost {
 
   private refuse(id: number, code: FailureCode, text: string): void {
     this.link.endpoint.counters.streamsReset += 1
-    // A peer with a full outbox is not reading, so it gets no answer: each would grow memory without bound.
+    // If the outbox is full, the peer is not reading. It gets no answer, because each would take more memory.
     if (!this.writer.isFull) this.writer.writeReset({ id, isOpener: false }, code, text)
   }
 

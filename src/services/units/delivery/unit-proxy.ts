@@ -354,7 +354,7 @@ export class UnitMessages {
     const { to, type, maybeHandled } = message
     const error = about(cause, this.#peerOf(message), type?.topic ?? topicOf(to), maybeHandled)
     const label = message.isOneWay ? undefined : measuredType(to, type?.topic)
-    if (label !== undefined) this.#runtime.meter?.suspect('out', label, error, unitLabel(to.unit))
+    if (label !== undefined) this.#runtime.meter?.noteFailure('out', label, error, unitLabel(to.unit))
     message.reject(error, maybeHandled)
   }
 
