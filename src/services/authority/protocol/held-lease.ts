@@ -16,6 +16,8 @@ export class HeldLease {
   /** When work is aborted. Between `untilMs` and then it is suspended. Undefined: no work can be running. */
   abortAtMs: number | undefined
   isReleased = false
+  /** When the last pause of this process ended. */
+  #resumedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(private readonly emit: Emit) {}
 
@@ -28,11 +30,14 @@ export class HeldLease {
       this.lose(grant.history === last.history && nowMs >= this.untilMs ? 'expired' : 'superseded')
     this.grant = grant
     this.untilMs = Math.max(this.untilMs, untilMs)
-    this.abortAtMs = this.untilMs
+    // A grant that was requested before a pause is not the renewal that suspended work waits for.
+    const waitsUntilMs = grant.requestedAtMs < this.#resumedAtMs ? this.abortAtMs : undefined
+    this.abortAtMs = Math.max(this.untilMs, waitsUntilMs ?? this.untilMs)
   }
 
   /** Work that has no valid lease stays suspended, instead of being aborted, until a renewal has failed. */
   awaitRenewal(nowMs: number): void {
+    this.#resumedAtMs = nowMs
     this.abortAtMs = Math.max(this.untilMs, nowMs + RENEWAL_TIMEOUT_MS)
   }
 

@@ -1,0 +1,25 @@
+/** When a holder aborts its work after a pause (A5). */
+import { expect, test } from 'vitest'
+import { HeldLease } from '../../../src/services/authority/protocol/held-lease.js'
+
+/** The process pauses from just after 100 ms until 4500 ms. */
+function paused(leaseMs: number) {
+  const lease = new HeldLease(() => {})
+  const grant = (requestedAtMs: number, nowMs: number) =>
+    lease.receive({ type: 'grant', history: 'one', term: 1, since: 1, requestedAtMs, leaseMs }, nowMs)
+  grant(0, 0)
+  lease.awaitRenewal(4500)
+  return { lease, grant }
+}
+
+test('a grant that waited out a pause neither shortens the time for a renewal, nor is valid for longer', () => {
+  const { lease, grant } = paused(4600)
+  grant(100, 4500)
+  expect(lease).toMatchObject({ untilMs: 4700, abortAtMs: 7500 })
+})
+
+test('after the renewal, work aborts when its lease ends, however short that is', () => {
+  const { lease, grant } = paused(1000)
+  grant(4500, 4510)
+  expect(lease).toMatchObject({ untilMs: 5500, abortAtMs: 5500 })
+})
