@@ -56,6 +56,15 @@ const countOf = (node: Cluster, name: string) => node.counters()[name]!
 const errorsOf = (outcomes: readonly string[]) => outcomes.filter((one) => one.startsWith('ERR_'))
 const idsOf = (router: Router) => router.members().map(({ nodeId }) => nodeId)
 
+it.each([300, 400, 450])('no lane is relayed if every packet takes %i ms', async (ms) => {
+  const { carts, load } = await start(5)
+  const ask = (id: string) => carts.entity(id).request('?')
+  await load(1000, ask)
+  test.network.setLatency('any', 'any', { minMs: ms, maxMs: ms })
+  expect(errorsOf(await load(10_000, ask))).toEqual([])
+  expect(test.nodes.map((node) => countOf(node, 'lanesRelayed'))).toEqual([0, 0, 0, 0, 0])
+})
+
 describe('a router', () => {
   it.each(STRATEGIES)('%s loses and duplicates no request, and recovers', async (strategy) => {
     const { a, b, load, by, isOnce, failures } = await start(5)

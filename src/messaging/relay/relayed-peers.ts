@@ -319,7 +319,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
    */
   private applySearchOutcome(route: Route, outcome: SearchOutcome): void {
     const { link } = route
-    if (route.silentTicks === 0) {
+    if (route.isHeardSinceSearch) {
       route.outcome = undefined
       const ticks = Math.min(LIMITS.searchTicksMax, 2 * this.searchThreshold(link))
       if (!route.isRelayed)

@@ -39,7 +39,7 @@ export class Route {
   private readonly arrivals = [0, 0]
   private readonly silentTicksByLane = [0, 0]
   private switchesWithoutProgress = 0
-  /** The value of `silentTicks` when the last search started. */
+  /** The value of `silentTicks` when the last search started, or 0 if that silence has ended. */
   private searchedAt = 0
   private ackedAtLastTick = 0
   private ticksUntilDirectDial: number = LIMITS.directTicks
@@ -115,6 +115,11 @@ export class Route {
     const index = indexOf({ name })
     this.silentTicksByLane[index] = Math.max(this.silentTicksByLane[index]!, ticks)
     if (this.isWanted) this.stuckTicks = Math.max(this.stuckTicks, ticks)
+  }
+
+  /** A search takes two round trips, so a peer on an equally slow link responds first, however slow that is. */
+  get isHeardSinceSearch(): boolean {
+    return this.searchedAt === 0
   }
 
   onSearch(): void {
