@@ -105,6 +105,8 @@ export class LinkedNode extends ScriptedNode {
   readonly signals: AbortSignal[] = []
   /** Overrides the reply, by request type. */
   instead: Record<string, Error | Uint8Array | 'silence'> = {}
+  /** Delays each reply, on the caller's clock. */
+  delayMs = 0
   all: readonly LinkedNode[] = []
   store!: ReplicatedStore
 
@@ -154,14 +156,15 @@ export class LinkedNode extends ScriptedNode {
     if (signal !== undefined) peer.signals.push(signal)
     const instead = peer.instead[type]
     if (instead instanceof Error) throw instead
-    if (instead === 'silence')
-      return new Promise((_resolve, reject) => {
+    if (instead === 'silence' || peer.delayMs > 0)
+      await new Promise<void>((resolve, reject) => {
+        if (instead !== 'silence') this.clock.schedule(peer.delayMs, resolve)
         signal?.addEventListener('abort', () => reject(failure('ERR_SKEIN_ABORTED')))
         if (timeoutMs !== undefined)
           this.clock.schedule(timeoutMs, () => reject(failure('ERR_SKEIN_TIMEOUT')))
       })
     return (
-      instead ??
+      (instead as Uint8Array | undefined) ??
       task(peer).catch((error) => {
         throw error.code === 'ERR_SKEIN_NO_HANDLER' ? error : failure('ERR_SKEIN_REMOTE_ERROR')
       })

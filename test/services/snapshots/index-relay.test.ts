@@ -104,6 +104,13 @@ test('another coordinator finds the snapshot through a quorum that overlaps in o
   expect(await save('f', 20)).toBe(2)
 })
 
+test('a claim and a save succeed if every answer takes longer than the request timeout', async () => {
+  const { all, node, soon } = cluster()
+  for (const one of all) one.delayMs = 3500
+  const held = await soon(node('a').claim('job', 10), 30_000)
+  expect(await soon(held.save(BYTES), 30_000)).toBe(1)
+})
+
 test('a save waits until a quorum has its entry on disk', async () => {
   const { all, soon, claim } = cluster()
   for (const one of all.slice(0, 8)) one.directory.stored = async () => false

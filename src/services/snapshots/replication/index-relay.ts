@@ -76,11 +76,11 @@ export class IndexRelay {
   }
 
   /** Reads the unit's entry from a quorum. Returns the members to query, or undefined if it needs a retry. */
-  async locate(unit: string): Promise<Located | undefined> {
+  async locate(unit: string, endMs: number): Promise<Located | undefined> {
     const { runtime, holders, authority } = this.#parts
     const [relay, stamp] = [authority.coordinator, authority.indexQuorum()?.stamp]
     if (relay === undefined || stamp === undefined) return undefined
-    const found: Location = (await this.#ask(relay, { type: 'locate', unit, stamp }, RELAY_TIMEOUTS)) || {}
+    const found: Location = (await this.#askRelay(relay, { type: 'locate', unit, stamp }, endMs)) || {}
     if (!Array.isArray(found.sources) || !Array.isArray(found.required)) return undefined
     if (!this.#learn(relay, unit, found.holders)) return undefined
     const at = [holders.of(unit), holders.own(unit)].flatMap((holding) => holding?.at ?? [])
@@ -90,18 +90,28 @@ export class IndexRelay {
   }
 
   /** Resolves with true once a quorum has stored this node's entry of the unit. */
-  async publish(unit: string, { stamp }: IndexQuorum): Promise<boolean> {
+  async publish(unit: string, { stamp }: IndexQuorum, endMs: number): Promise<boolean> {
     const { holders, authority } = this.#parts
     const relay = authority.coordinator
     const question = { type: 'publish', unit, record: holders.record(unit), stamp } as const
-    return relay !== undefined && (await this.#ask(relay, question, RELAY_TIMEOUTS)) === true
+    return relay !== undefined && (await this.#askRelay(relay, question, endMs)) === true
   }
 
-  #ask(uid: Uid, question: IndexQuestion, timeouts = 1): Promise<unknown> {
+  /** The answer counts until `endMs`, the caller's deadline, unless another member becomes the coordinator. */
+  #askRelay(relay: Uid, question: IndexQuestion, endMs: number): Promise<unknown> {
+    const { runtime, peers, authority } = this.#parts
+    const timeoutMs = Math.max(
+      RELAY_TIMEOUTS * peers.requestTimeoutMs,
+      Math.ceil(endMs - runtime.clock.nowMs()),
+    )
+    return peers.awaitRound(this.#ask(relay, question, timeoutMs), () => authority.coordinator === relay)
+  }
+
+  #ask(uid: Uid, question: IndexQuestion, timeoutMs = SNAPSHOT_LIMITS.lateAnswerMs): Promise<unknown> {
     const { runtime, peers } = this.#parts
-    if (uid !== runtime.cluster.self.uid) return peers.askIndex(uid, question, timeouts)
+    if (uid !== runtime.cluster.self.uid) return peers.askIndex(uid, question, timeoutMs)
     // Liveness: rounds are serial, so a stalled local disk must count as a silent member.
-    return waitAtMost(this.#answer(uid, question), runtime.clock, timeouts * peers.requestTimeoutMs)
+    return waitAtMost(this.#answer(uid, question), runtime.clock, timeoutMs)
   }
 
   #learn(from: Uid, unit: string, record: unknown): boolean {
@@ -151,7 +161,7 @@ export class IndexRelay {
 
   /** Merges a quorum's entries into this node's index, and returns the members to query for each unit. */
   async #survey(units: readonly string[]): Promise<ReadonlyMap<string, Located> | undefined> {
-    const { runtime, authority, holders } = this.#parts
+    const { runtime, authority, holders, peers } = this.#parts
     const quorum = authority.indexQuorum()
     if (quorum === undefined) return undefined
     const answers = new Map<Uid, readonly UnitSummary[]>()
@@ -182,7 +192,7 @@ export class IndexRelay {
     )
     const [isMet] = await Promise.all([
       this.#askQuorum(quorum, (uid) => reads.get(uid) ?? read(uid)),
-      ...reads.values(),
+      waitAtMost(Promise.all(reads.values()), runtime.clock, peers.requestTimeoutMs),
     ])
     if (!isMet) return undefined
     const sourcesOf = (unit: string, i: number) => {
@@ -207,16 +217,26 @@ export class IndexRelay {
     })
   }
 
-  #askQuorum(quorum: IndexQuorum, ask: (uid: Uid) => Promise<boolean>): Promise<boolean> {
-    const { runtime, peers } = this.#parts
+  async #askQuorum(quorum: IndexQuorum, ask: (uid: Uid) => Promise<boolean>): Promise<boolean> {
+    const { runtime, peers, authority } = this.#parts
+    const { members } = runtime.cluster.state
     const hedgeMs = Math.ceil(peers.requestTimeoutMs / HEDGE_DIVISOR)
-    return askQuorum({
+    let hasFailure = false
+    const round = askQuorum({
       members: this.#reachableByPreference(),
       clock: runtime.clock,
       hedgeMs,
       isQuorum: quorum.isMetBy,
-      ask,
+      ask: async (uid) => {
+        const hasSucceeded = await ask(uid)
+        hasFailure ||= !hasSucceeded
+        return hasSucceeded
+      },
     })
+    // Liveness: the next round may reach further members, or one that has failed or refused.
+    const needsMore = () =>
+      !hasFailure && members === runtime.cluster.state.members && !authority.isOutdated(quorum.stamp)
+    return (await peers.awaitRound(round, needsMore)) === true
   }
 
   /** This node, and then the voters, oldest first. */

@@ -7,7 +7,7 @@
 import type { Uid } from '../../../base/address.js'
 import { isSkeinError, type SkeinError } from '../../../base/errors.js'
 import { whenAborted } from '../../../base/options/signals.js'
-import { sleep } from '../../../base/time/delays.js'
+import { sleep, waitAtMost } from '../../../base/time/delays.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { Member, MemberStatus } from '../../../membership/model/model.js'
@@ -41,6 +41,13 @@ const SPARE_BYTES = 32 * 1024
 export interface Answer {
   readonly member: Member
   readonly answer: unknown
+}
+
+/** Lets a read wait beyond the request timeout, for the answers that it cannot do without. */
+export interface Patience {
+  /** The caller's deadline. */
+  readonly endMs: number
+  needsMore(answered: readonly Uid[]): boolean
 }
 
 /** A member's answer to a write: null if its disk has failed or it has none, and undefined without a reply. */
@@ -146,10 +153,22 @@ export class ReplicaClient {
     return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
   }
 
-  /** Waits for `timeouts` times the request timeout. Returns undefined if the request fails. */
-  async askIndex(uid: Uid, question: IndexQuestion, timeouts: number): Promise<unknown> {
+  /**
+   * Waits for a round of requests for the request timeout, and then again for as long as it `needsMore`, because a
+   * new round would be just as slow. Undefined if the round has not ended by then.
+   */
+  async awaitRound<T>(round: Promise<T>, needsMore: () => boolean): Promise<T | undefined> {
+    const ended = round.then((result) => ({ result }))
+    for (;;) {
+      const outcome = await waitAtMost(ended, this.#clock, this.requestTimeoutMs)
+      if (outcome || !needsMore()) return outcome?.result
+    }
+  }
+
+  /** Returns undefined if the request fails. */
+  async askIndex(uid: Uid, question: IndexQuestion, timeoutMs: number): Promise<unknown> {
     try {
-      return await this.#ask(uid, question, WIRE_TOPICS.index, timeouts * this.requestTimeoutMs)
+      return await this.#ask(uid, question, WIRE_TOPICS.index, timeoutMs)
     } catch (error) {
       if (!isSkeinError(error)) throw error
       return undefined
@@ -157,15 +176,30 @@ export class ReplicaClient {
   }
 
   /** Sends `look` to all witnesses, or to those in `only`. Returns the replies that arrive in time. */
-  async queryWitnesses(unit: string, stamp?: Stamp, only?: ReadonlySet<Uid>): Promise<readonly Answer[]> {
+  async queryWitnesses(
+    unit: string,
+    stamp?: Stamp,
+    only?: ReadonlySet<Uid>,
+    patience?: Patience,
+  ): Promise<readonly Answer[]> {
     const asked = this.witnesses.filter(({ uid }) => only?.has(uid) !== false)
-    const answers = asked.map(async (member) => ({
-      member,
-      answer: await this.#askWitness(member.uid, { type: 'look', unit, stamp }).catch((error) =>
+    const timeoutMs = Math.max(this.requestTimeoutMs, Math.ceil((patience?.endMs ?? 0) - this.#clock.nowMs()))
+    const replies = new Map<Uid, unknown>()
+    const requests = asked.map(async ({ uid }) => {
+      const answer = await this.#askWitness(uid, { type: 'look', unit, stamp }, timeoutMs).catch((error) =>
         hasErrorCode(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
-      ),
-    }))
-    return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
+      )
+      replies.set(uid, answer)
+    })
+    const { members } = this.#cluster.state
+    // Liveness: a new round may reach further members, or one that has failed or refused.
+    const mayRetryHelp = () =>
+      members !== this.#cluster.state.members || ![...replies.values()].every(Boolean)
+    const needsMore = () => patience?.needsMore([...replies.keys()]) === true && !mayRetryHelp()
+    await this.awaitRound(Promise.all(requests), needsMore)
+    return asked
+      .map((member) => ({ member, answer: replies.get(member.uid) }))
+      .filter(({ answer }) => answer !== undefined)
   }
 
   /** A member's newest snapshot of each unit. `unknown` if it rejects the request, undefined if silent. */
@@ -187,9 +221,15 @@ export class ReplicaClient {
    * Sends an index entry, and returns true once it is stored. Unless voters are counted (`stamp`), a rejection
    * counts as stored, because that member gets the entry from the directory.
    */
-  async sendIndexEntry({ uid }: Member, unit: string, record: unknown, stamp?: Stamp): Promise<boolean> {
+  async sendIndexEntry(
+    { uid }: Member,
+    unit: string,
+    record: unknown,
+    stamp?: Stamp,
+    timeoutMs?: number,
+  ): Promise<boolean> {
     try {
-      return (await this.#askWitness(uid, { type: 'holders', unit, record, stamp })) === true
+      return (await this.#askWitness(uid, { type: 'holders', unit, record, stamp }, timeoutMs)) === true
     } catch (error) {
       return hasErrorCode(error, 'ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_NO_HANDLER') && stamp === undefined
     }
@@ -308,14 +348,14 @@ export class ReplicaClient {
     }
   }
 
-  async #askWitness(uid: Uid, question: Question): Promise<unknown> {
+  async #askWitness(uid: Uid, question: Question, timeoutMs?: number): Promise<unknown> {
     try {
-      if (!this.#diskless.has(uid)) return await this.#ask(uid, question)
+      if (!this.#diskless.has(uid)) return await this.#ask(uid, question, WIRE_TOPICS.ask, timeoutMs)
     } catch (error) {
       this.#noteFailure(uid, error)
       if (!this.#diskless.has(uid)) throw error
     }
-    return this.#ask(uid, question, WIRE_TOPICS.witness)
+    return this.#ask(uid, question, WIRE_TOPICS.witness, timeoutMs)
   }
 
   async #ask(
@@ -324,7 +364,13 @@ export class ReplicaClient {
     topic = WIRE_TOPICS.ask,
     timeoutMs = this.requestTimeoutMs,
   ): Promise<unknown> {
-    return decodeReply(await this.#request(uid, topic, encodeRequest(question), timeoutMs))
+    const bytes = encodeRequest(question)
+    // No attempt of a save waits long for an index write, so it stays pending while its member is stalled.
+    const reply =
+      question.type === 'holders'
+        ? this.#cluster.request({ uid }, topic, bytes, { timeoutMs })
+        : this.#request(uid, topic, bytes, timeoutMs)
+    return decodeReply(await reply)
   }
 
   #request(uid: Uid, topic: string, bytes: Uint8Array, timeoutMs: number): Promise<Uint8Array> {
