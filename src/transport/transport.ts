@@ -79,7 +79,7 @@ export type LaneCarrier = 'tcp' | 'unix' | 'member'
  * The likely reason why a lane makes no progress:
  * - `largePackets`: the peer answers on new connections, but larger packets are lost, as in an MTU black hole.
  * - `cannotConnect`: no connection opens for this lane, although another lane is open.
- * - `noResponse`: the peer's process is blocked or paused, or the network drops all of its packets.
+ * - `noResponse`: the event loop of either end lags or is paused, or the network drops all of its packets.
  */
 export type StallCause = 'largePackets' | 'cannotConnect' | 'noResponse'
 

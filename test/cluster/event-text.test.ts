@@ -187,3 +187,16 @@ it.each(['members', 'voterChange'] as const)('a wait for %s names only the disks
   expect(textOf(false, false)).not.toContain('disk')
   expect(textOf(false, true)).toContain('the disk of n1,')
 })
+
+it('a wait for votes names lagging event loops first, and never the reporting node as another member', () => {
+  const textOf = (nodeIds: string[], lagging: string[] = []) => {
+    const missing = nodeIds.map((nodeId) => ({ nodeId, address: nodeId }))
+    return authorityWaitText(
+      { reason: 'members', missing, missingCount: missing.length },
+      { nodeId: 'a', lagging },
+    )
+  }
+  expect(textOf(['a', 'b'])).toContain('these members: b. ')
+  expect(textOf(['a'])).toMatch(/its own vote. Check its event loop$/)
+  expect(textOf(['b'], ['a', 'b'])).toMatch(/^event loops lag on this node, b, /)
+})

@@ -107,6 +107,22 @@ describe('system traffic', () => {
   })
 })
 
+it('a node whose event loop lags blames that for a stalled lane, and the network only afterwards', async () => {
+  const { path, warnings, oldest, last } = await start(2)
+  path.mtu = 1400
+  last.send(oldest.self, 'who', new Uint8Array(4000))
+  for (let i = 0; i < 25; i += 1) {
+    test.network.blockLoop(last.self.address)
+    await test.advance(450)
+    test.network.unblockLoop(last.self.address)
+    await test.advance(150)
+  }
+  const stalls = () => warnings.filter((line) => line.includes('makes no progress'))
+  expect(stalls()).toEqual([expect.stringContaining('makes no progress: the event loop')])
+  await test.advance(120_000)
+  expect(stalls().at(-1)).toContain('MTU black hole')
+})
+
 it('a stalled lane is logged and explained, and routers avoid it', async () => {
   const { path, warnings, oldest, last } = await start(2)
   const router = last.router('worker', { strategy: 'roundRobin', includeSelf: true })

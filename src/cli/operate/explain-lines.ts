@@ -23,8 +23,11 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   const listed = members.filter((m) => m.status !== 'up' || m.reachability !== 'reachable')
   const healthyCount = `${members.length - listed.length} of ${members.length} are up and reachable`
   const observer = members.find((m) => m.uid === self)
+  const stalled = members.filter((m) => m.reachability === 'stalled').length
+  const lag = `blocked or short of CPU on ${stalled} of ${members.length} members, which can cause the waits below`
   return [
     ['cluster', [`${cluster}, seen from ${observer === undefined ? 'outside' : nodeText(observer)}`]],
+    ['event loops', stalled === 0 ? [] : [lag]],
     ['other cluster', otherClusters.map((other) => `met through ${nodeText(other)}: ${other.why}`)],
     ...shortages.map(({ resource, why }): Fact => [resource, [why]]),
     ...workFacts(explanation),

@@ -24,7 +24,40 @@ function disksOf({ missing }: AuthorityWait): string {
     : ` and the disk${durable.length === 1 ? '' : 's'} of ${durable.join(', ')}`
 }
 
-export function authorityWaitText(wait: AuthorityWait): string {
+/** What the reporting node knows about itself and about event loops. */
+export interface WaitObserver {
+  readonly nodeId: string
+  /** The nodeIds of the stalled members, and its own if its event loop has just lagged. */
+  readonly lagging: readonly string[]
+}
+
+/** The waits that slow members alone can cause. */
+const WAITS_FOR_ANSWERS: readonly AuthorityWait['reason'][] = ['voters', 'members', 'voterChange']
+
+export function authorityWaitText(wait: AuthorityWait, observer?: WaitObserver): string {
+  const { nodeId: self, lagging = [] } = observer ?? {}
+  const text = waitText(wait, self)
+  if (lagging.length === 0 || wait.cause !== undefined || !WAITS_FOR_ANSWERS.includes(wait.reason))
+    return text
+  const names = lagging.slice(0, 3).map((nodeId) => (nodeId === self ? 'this node' : nodeId))
+  const more = lagging.length > names.length ? ` and ${lagging.length - names.length} more` : ''
+  return `event loops lag on ${names.join(', ')}${more}, so check the CPU there first; ${text}`
+}
+
+/** A node never tells its operator to check the network to that node itself, or to down it. */
+function votesText(wait: AuthorityWait, self: string | undefined): string {
+  const missing = wait.missing.filter(({ nodeId }) => nodeId === undefined || nodeId !== self)
+  const others = {
+    ...wait,
+    missing,
+    missingCount: wait.missingCount - (wait.missing.length - missing.length),
+  }
+  return others.missingCount === 0 && wait.missingCount > 0
+    ? `${WORK} wait because this node is late with its own vote. Check its event loop${wait.missing[0]?.isDurable ? ' and its disk' : ''}`
+    : `${WORK} wait for the votes of these members: ${namesOf(others)}. Check their network${disksOf(others)}, or down them`
+}
+
+function waitText(wait: AuthorityWait, self: string | undefined): string {
   const { reason, missing, detail, cause } = wait
   const names = namesOf(wait)
   switch (reason) {
@@ -49,7 +82,7 @@ export function authorityWaitText(wait: AuthorityWait): string {
     case 'members':
       if (cause === 'noLeases')
         return `${WORK} wait until these members have left, because they differ in having an \`arbiter\`: ${names}. Restart them with the options of this node`
-      return `${WORK} wait for the votes of these members: ${names}. Check their network${disksOf(wait)}, or down them`
+      return votesText(wait, self)
     case 'formerMembers':
       return `${WORK} wait for these former members, whose disks may have newer state: ${names}. Start them with their dataDir. If they are lost for good, ${OVERRIDE}. The override gives up state that only they have saved`
     case 'arbiter':
@@ -75,9 +108,9 @@ export function pendingWaitText(wait: Omit<PendingWait, 'why'>): string {
   }
 }
 
-export function authorityText(facts: Omit<AuthorityFacts, 'why'>): string {
+export function authorityText(facts: Omit<AuthorityFacts, 'why'>, observer?: WaitObserver): string {
   const { wait, basis, voters, durableVoters } = facts
-  if (wait !== undefined) return authorityWaitText(wait)
+  if (wait !== undefined) return authorityWaitText(wait, observer)
   if (!facts.hasLease)
     return `this node has no lease at the moment, so it runs no ${WORK.replace(' and ', ' or ')}`
   const backing =

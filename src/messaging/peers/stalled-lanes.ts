@@ -30,7 +30,7 @@ export const STALL_ADVICE: Readonly<Record<StallCause, string>> = {
     'new connections open, but larger packets do not arrive. The likely cause is an MTU black hole: lower the MTU or clamp the TCP MSS, or let ICMP "fragmentation needed" through',
   cannotConnect: 'no connection opens for it. Check firewalls, connection limits and file descriptors',
   noResponse:
-    'the peer does not respond. Its process may be blocked or paused, or the network drops its packets',
+    'the event loop of the peer or of this node may be blocked, paused or short of CPU. If neither is, the network drops the packets',
 }
 
 export function stallText(event: LaneStalled | LaneRecovered): string {

@@ -113,6 +113,10 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     return this.member(association.uid)?.reachability === 'reachable'
   }
 
+  isStalled({ association }: PeerLink): boolean {
+    return this.member(association.uid)?.reachability === 'stalled'
+  }
+
   takesOver(link: PeerLink): boolean {
     const hasCalls = link.requests.size > this.relay.probesTo(link) || link.hasOwnStreams
     if (!hasCalls || !this.mayFindRelay(link)) return false
@@ -347,7 +351,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
 
   private cutOff({ link }: Route): void {
     link.onCutOff()
-    this.ports.log.cutOff(this, link.sender)
+    this.ports.log.cutOff(this, link.sender, this.hasLagged)
   }
 
   private onTunnel(link: PeerLink): void {
@@ -355,9 +359,15 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     link.isCutOff = false
   }
 
+  /** Whether this node's event loop has lagged so recently that this may explain a peer's silence. */
+  private get hasLagged(): boolean {
+    const { plane } = this.endpoint
+    return plane.nowMs() < plane.laggedAtMs + LIMITS.searchTicksBusy * LIMITS.tickMs
+  }
+
   private logRelayed(route: Route): void {
     const via = route.vias.map((uid) => this.member(uid)?.nodeId)[0]
-    if (via !== undefined) this.ports.log.relayed(this, route.link.sender, via)
+    if (via !== undefined) this.ports.log.relayed(this, route.link.sender, via, this.hasLagged)
   }
 }
 

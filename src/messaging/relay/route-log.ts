@@ -4,7 +4,11 @@ import type { Logger } from '../../base/options/types.js'
 import { peerText } from '../failures.js'
 import type { Sender } from '../types.js'
 
-const ADVICE = 'Check the network between the two: routes, firewalls, network policies'
+function withAdvice(problem: string, hasLagged: boolean): string {
+  return hasLagged
+    ? `the event loop of this node lags, which may be why ${problem}. Check the CPU first, and then the network between the two`
+    : `${problem}. Check the network between the two: routes, firewalls, network policies`
+}
 
 export class RouteLog {
   /** The last problem that was logged for each peer, and the monitors that still see a problem. */
@@ -12,19 +16,25 @@ export class RouteLog {
 
   constructor(private readonly logger: Logger) {}
 
-  relayed(monitor: object, peer: Sender, via: string): void {
+  relayed(monitor: object, peer: Sender, via: string, hasLagged: boolean): void {
     if (!this.recordProblem(monitor, peer.uid, 'relayed')) return
     this.logger.warn(
       { peer, via },
-      `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages are relayed until the link recovers, and routers prefer others. ${ADVICE}`,
+      withAdvice(
+        `${peerText(peer)} and this node do not reach each other, though ${via} reaches both. Messages are relayed until the link recovers, and routers prefer others`,
+        hasLagged,
+      ),
     )
   }
 
-  cutOff(monitor: object, peer: Sender): void {
+  cutOff(monitor: object, peer: Sender, hasLagged: boolean): void {
     if (!this.recordProblem(monitor, peer.uid, 'cutOff')) return
     this.logger.warn(
       { peer },
-      `${peerText(peer)} responds to other members but not to this node, and no member can relay (messaging.relay is off). Requests to it are refused, and routers skip it. ${ADVICE}`,
+      withAdvice(
+        `${peerText(peer)} responds to other members but not to this node, and no member can relay (messaging.relay is off). Requests to it are refused, and routers skip it`,
+        hasLagged,
+      ),
     )
   }
 

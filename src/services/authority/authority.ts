@@ -11,7 +11,12 @@ import type { AuthorityFacts, AuthorityWait } from '../../cluster/diagnostics/au
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import { AUTHORITY_TOPICS } from '../../cluster/lifecycle/arbiter-check.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
-import { authorityText, authorityWaitText, pendingWaitText } from '../../cluster/text/authority.js'
+import {
+  authorityText,
+  authorityWaitText,
+  pendingWaitText,
+  type WaitObserver,
+} from '../../cluster/text/authority.js'
 import type { DowningStrategy } from '../../membership/model/downing-strategy.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import { type Register, registerIn, type Storage } from '../storage/storage.js'
@@ -202,7 +207,19 @@ export class Authority {
 
   /** For errors: why exclusive work waits, and what to do. */
   get waitText(): string | undefined {
-    return this.#wait && authorityWaitText(this.#wait)
+    return this.#wait && authorityWaitText(this.#wait, this.#observer())
+  }
+
+  #observer(): WaitObserver {
+    const { cluster, clock } = this.#options.runtime
+    const { self, members } = cluster.state
+    const hasLagged =
+      this.#machine !== undefined && clock.nowMs() < this.#machine.resumedAtMs + NOTICE_AFTER_MS
+    const stalled = members.filter(({ uid, reachability }) => uid !== self.uid && reachability === 'stalled')
+    return {
+      nodeId: self.nodeId,
+      lagging: [...(hasLagged ? [self] : []), ...stalled].map(({ nodeId }) => nodeId),
+    }
   }
 
   /**
@@ -372,7 +389,7 @@ export class Authority {
       wait,
       pending: pending.map((one) => ({ ...one, why: pendingWaitText(one) })),
     } as const
-    return { ...facts, why: authorityText(facts) }
+    return { ...facts, why: authorityText(facts, this.#observer()) }
   }
 
   #settings(): AuthoritySettings {
@@ -415,7 +432,7 @@ export class Authority {
 
   #onStep(): void {
     const wait = this.#wait
-    if (wait !== undefined) this.#notice.waits(wait)
+    if (wait !== undefined) this.#notice.waits(wait, () => this.waitText!)
     else if (this.hasLease) this.#notice.ended()
     if (this.hasLease) this.#formerDisks?.recordStored()
     if (this.#exitWaiters.length > 0 && this.#machine?.mayExit !== false)
@@ -442,13 +459,14 @@ class WaitNotice {
   }
 
   /** To be called regularly during a wait. Publishes again when the reason or the missing nodes change. */
-  waits(wait: AuthorityWait): void {
+  waits(wait: AuthorityWait, explain: () => string): void {
     this.#sinceMs ??= this.runtime.clock.nowMs()
-    const why = authorityWaitText(wait)
-    if (this.waitedMs < NOTICE_AFTER_MS || why === this.#publishedText) return
-    this.#publishedText = why
+    // This text leaves out the lagging event loops, which change too often to publish each change.
+    const text = authorityWaitText(wait)
+    if (this.waitedMs < NOTICE_AFTER_MS || text === this.#publishedText) return
+    this.#publishedText = text
     const { reason, missing, missingCount } = wait
-    this.runtime.publish({ type: 'authorityWaits', reason, missing, missingCount, why })
+    this.runtime.publish({ type: 'authorityWaits', reason, missing, missingCount, why: explain() })
   }
 
   ended(): void {

@@ -21,6 +21,8 @@ export interface HealthPorts<T, C> {
   expectsAcks(association: Association<T, C>): boolean
   /** Whether the peer's silence is already known to the operator, or is of no concern. */
   isExcused(association: Association<T, C>): boolean
+  /** Whether the peer is stalled, or this node's event loop has lagged since the last tick. */
+  hasLagged(association: Association<T, C>): boolean
   /** The checks without an ack after which a lane gets a new connection. */
   redialTicks(): number
   redial(association: Association<T, C>, lane: Lane<T>): void
@@ -96,7 +98,7 @@ export class LaneHealth<T, C> {
 
   private onQuiet(association: Association<T, C>, lane: Lane<T>): void {
     const { progress } = lane
-    progress.onQuietTick(lane.isOpen)
+    progress.onQuietTick(lane.isOpen, this.ports.hasLagged(association))
     const redialTicks = this.ports.redialTicks()
     if (progress.quietTicks <= redialTicks) progress.owesRedial = progress.quietTicks === redialTicks
     progress.owesRedial &&= lane.isOpen

@@ -1,17 +1,22 @@
 /**
  * Counts the ticks of `LaneHealth` for which one lane has had no ack, and infers the likely cause. The
  * evidence is the `resume`, the small first frame on each new socket: if it arrives promptly while acks do
- * not, the network may be dropping large packets.
+ * not, the network may be dropping large packets, unless lagging event loops explain the wait.
  */
 import { DATA_LIMITS } from '../limits.js'
 import type { StallCause } from '../transport.js'
 import type { Outbox } from './outbox.js'
+
+/** If an event loop has lagged in this share of the quiet ticks, the network is not blamed. */
+const LAGGED_SHARE = 0.25
 
 export class LaneProgress {
   /** Set while the lane is reported as stalled. */
   stall: StallCause | undefined
   /** The ticks for which data has waited since the last ack frame. */
   quietTicks = 0
+  /** Those of them in which the event loop of either end has lagged. */
+  private laggedTicks = 0
   /** The `ack` and `resume` frames received, including repeated ones. */
   acks = 0
   /** Whether the peer has answered promptly on a new socket during those ticks. */
@@ -31,14 +36,16 @@ export class LaneProgress {
 
   constructor(private readonly outbox: Outbox) {}
 
-  onQuietTick(isOpen: boolean): void {
+  onQuietTick(isOpen: boolean, hasLagged = false): void {
     if (this.quietTicks === 0) {
       this.hasResumedPromptly = false
       this.closedTicks = 0
+      this.laggedTicks = 0
       this.ackedAtQuietStart = this.outbox.ackedPosition
     }
     this.quietTicks += 1
     if (!isOpen) this.closedTicks += 1
+    if (hasLagged) this.laggedTicks += 1
   }
 
   /** A `resume` is small. If it is slow too, the peer is overloaded, and packet size explains nothing. */
@@ -58,6 +65,7 @@ export class LaneProgress {
   }
 
   likelyCause(hasSocket: boolean): StallCause {
+    if (this.laggedTicks >= LAGGED_SHARE * this.quietTicks) return 'noResponse'
     if (!this.hasResumedPromptly) return hasSocket ? 'noResponse' : 'cannotConnect'
     const { unackedBytes, ackedPosition } = this.outbox
     // If a `resume` has confirmed our data, the peer's acks are stuck behind a large packet of its own.

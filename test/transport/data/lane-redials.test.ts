@@ -19,6 +19,7 @@ function quietLanes(length: number, excused = 0) {
       ({ hasSocket: true, uid: `${lanes.indexOf(lane)}` }) as Association<never, never>,
     expectsAcks: () => true,
     isExcused: ({ uid }) => Number(uid) < excused,
+    hasLagged: () => false,
     redialTicks: () => 4,
     redial: (_, lane) => redialled.push(lane),
     queued: () => {},

@@ -51,6 +51,8 @@ export class AuthorityMachine {
   #deadlineMs = Number.POSITIVE_INFINITY
   /** The sum of this process's pauses. */
   #pausedMs = 0
+  /** When the last pause of this process ended. */
+  resumedAtMs = Number.NEGATIVE_INFINITY
   #inputs: AuthorityInput[] = []
   #effects: AuthorityEffect[] = []
 
@@ -152,7 +154,10 @@ export class AuthorityMachine {
     const { lease } = this.follower
     const pastDeadlineMs = nowMs - this.#deadlineMs
     const wasPaused = pastDeadlineMs > renewalMs(this.#leaseMs)
-    if (wasPaused) this.#pausedMs += pastDeadlineMs
+    if (wasPaused) {
+      this.#pausedMs += pastDeadlineMs
+      this.resumedAtMs = nowMs
+    }
     if (wasPaused && this.#lastStepAtMs < lease.untilMs + this.#toleranceMs) {
       lease.awaitRenewal(nowMs)
       this.follower.hasNews = true
