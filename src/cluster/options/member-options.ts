@@ -153,7 +153,7 @@ export interface MemberOptions {
   readonly rejoin?: boolean | undefined
   /**
    * How long a joining node waits for unreachable members before it becomes `weaklyUp`. 0 disables
-   * `weaklyUp`. Default: 7,000, and no wait under `manual()` while a member is unreachable.
+   * `weaklyUp`. Default: 7,000, and no wait while a member is unreachable.
    */
   readonly weaklyUpAfterMs?: number | undefined
   /**

@@ -1,7 +1,7 @@
 /**
  * The leader's status transitions: joining to up, leaving to exiting, and exiting or down to removed. They
  * apply only after an epoch has converged, and only to the entries that it covers. Without convergence, this
- * class only makes joiners weakly up.
+ * class only makes joiners weakly up, and lets them leave.
  *
  * Rule numbers such as Q7 refer to `docs/internals/membership-protocol.md`.
  */
@@ -53,6 +53,28 @@ export class LeaderActions {
       else this.takePartialStep(covered)
     }
     if (!isFull) this.promoteToWeaklyUp()
+    if (!converged && epochs.isLeader) this.releaseNonVoters()
+  }
+
+  /**
+   * J2: a side without a quorum takes no step, but a leaver without a vote needs none. Safety: if it knows of a
+   * promotion by another leader, its exit confirmation brings that along, and it is then not removed here.
+   */
+  private releaseNonVoters(): void {
+    const { context } = this
+    const { voters, state } = context
+    if (!voters.hasQuorumSteps || !this.isVoter || context.hasPresentQuorum()) return
+    for (const member of context.memberCounts().notUp) {
+      const { uid, status, upNumber } = member
+      if (upNumber > 0 || state.committed.has(uid)) continue
+      if (status === 'leaving' && context.isPresent(uid)) state.changeMember(uid, { status: 'exiting' })
+      else if (status === 'exiting' && voters.isOver(member)) removeAsLeft(context, member)
+    }
+  }
+
+  private get isVoter(): boolean {
+    const { selfEntry, voters } = this.context
+    return selfEntry !== undefined && voters.counts(selfEntry)
   }
 
   /**
@@ -241,15 +263,11 @@ export class LeaderActions {
   }
 
   private weaklyUpAtMs(): number | undefined {
-    const { settings, voters, selfEntry } = this.context
+    const { settings } = this.context
     if (this.stuckSinceMs === undefined || settings.weaklyUpAfterMs === 0) return undefined
-    // M1: an unreachable voter may stay for ever. But a joiner that has lost all voters must not promote itself.
+    // J1: an unreachable voter stays until it is downed. But a joiner that has lost all voters must not promote itself.
     const skipsWait =
-      voters.rules === 'manual' &&
-      settings.isWeaklyUpExplicit !== true &&
-      selfEntry !== undefined &&
-      voters.counts(selfEntry) &&
-      this.epochs.isAnyAwaitedUnreachable()
+      settings.isWeaklyUpExplicit !== true && this.isVoter && this.epochs.isAnyAwaitedUnreachable()
     return this.stuckSinceMs + (skipsWait ? 0 : settings.weaklyUpAfterMs)
   }
 

@@ -103,7 +103,7 @@ export interface MachineSettings extends IdentityRules {
   readonly joinTimeoutMs: number
   /** How long joiners wait for convergence before they become weakly up. 0 means forever. */
   readonly weaklyUpAfterMs: number
-  /** The user set `weaklyUpAfterMs`, so it applies under `manual()` too (M1). */
+  /** The user set `weaklyUpAfterMs`, so it applies beside an unreachable voter too (J1). */
   readonly isWeaklyUpExplicit?: boolean
   /** A process pause of at least this length makes the node fence itself. */
   readonly fenceAfterMs: number

@@ -7,7 +7,7 @@ import type { MachineSettings } from '../model/settings.js'
 
 /**
  * - `quorum`: a quorum may leave out unreachable voters (Q1 to Q7), once every member has announced that.
- * - `manual`: leavers and joiners need not wait for unreachable voters (M1 and M2).
+ * - `manual`: leavers need not wait for unreachable voters (M2).
  * - `full`: every step needs all voters that are not marked as down.
  */
 export type StepRules = 'quorum' | 'manual' | 'full'

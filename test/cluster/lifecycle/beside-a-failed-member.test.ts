@@ -1,9 +1,43 @@
-/** Leaves and rolling restarts while another member has failed. All times are virtual. */
+/** Joins, leaves and rolling restarts while another member has failed. All times are virtual. */
 import { describe, expect, test } from 'vitest'
 import { type Cluster, keepMajority, manual } from '../../../src/node/index.js'
 import { testCluster } from '../../support/test-cluster.js'
 
 const statuses = (node: Cluster) => node.members.map(({ status }) => status)
+
+describe.each([
+  ['keeps its quorum', 3, 2],
+  ['has lost its quorum', 2, 0],
+])('by default, a side that %s', (_, size, failed) => {
+  test('lets one node after another join and leave before it downs any member', async () => {
+    await using cluster = await testCluster(size)
+    const survivor = cluster.nodes[1] as Cluster
+    cluster.crash(cluster.nodes[failed] as Cluster)
+    await cluster.advanceUntil(() => survivor.state.unreachable.length > 0)
+    const before = statuses(survivor)
+    for (let round = 0; round < 2; round++) {
+      const began = cluster.nowMs
+      let tookMs = Number.POSITIVE_INFINITY
+      const setup = (node: Cluster) =>
+        void node.once('memberWeaklyUp', () => (tookMs = cluster.nowMs - began))
+      const joiner = await cluster.add({ setup })
+      expect(tookMs).toBeLessThan(100)
+      expect(await cluster.advanceUntil(joiner.shutdown())).toMatchObject({ reason: 'left' })
+      expect(statuses(survivor)).toEqual(before)
+    }
+  })
+})
+
+test('a quick restart restores the quorum after a joiner has come and gone', async () => {
+  await using cluster = await testCluster(2)
+  const [a, b] = cluster.nodes
+  cluster.crash(a)
+  await cluster.advanceUntil((await cluster.add()).shutdown())
+  const { uid } = b.self
+  await cluster.restart(a)
+  await cluster.advance(30_000)
+  expect([statuses(b), b.self.uid]).toEqual([['up', 'up'], uid])
+})
 
 describe('under manual downing', () => {
   const downing = manual()

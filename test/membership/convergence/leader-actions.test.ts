@@ -72,7 +72,7 @@ it('does not promote a joiner that has missed a roll call, although nobody suspe
 })
 
 it('makes healthy joiners weakly up each time convergence stays blocked', () => {
-  const { s, leader, agree, act } = setUp()
+  const { s, leader, agree, act } = setUp(3, { isWeaklyUpExplicit: true })
   act()
   for (const n of range(4, 6)) s.admit(n)
   s.setVerdicts([], [1])
@@ -240,7 +240,7 @@ it.each([
 ])('with %i members, a leader that lagged 2 s makes a joiner weakly up at %i ms', (count, atMs) => {
   const { s, leader, act } = setUp(count)
   s.admit(40)
-  s.setVerdicts([3])
+  s.setVerdicts([], [3])
   act(100)
   s.time(3000)
   leader.discountPause(2000)

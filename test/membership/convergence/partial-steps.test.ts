@@ -1,4 +1,4 @@
-/** Q1, Q3, Q5, Q7, M1 and M2 of docs/internals/membership-protocol.md: what the leader does in a step. */
+/** Q1, Q3, Q5, Q7, J1, J2 and M2 of docs/internals/membership-protocol.md: what the leader does in a step. */
 import { describe, expect, it } from 'vitest'
 import { prepareShutdown } from '../../../src/membership/convergence/cluster-shutdown.js'
 import { LocalMembers } from '../../../src/membership/data-centers/data-centers.js'
@@ -298,7 +298,7 @@ describe('Q7: a partial step', () => {
   })
 
   it('promotes the joiners that it has known for stableAfterMs and that answer', () => {
-    const { s, leader, timedOut, act, step } = withAbsentee(3)
+    const { s, leader, timedOut, act, step } = withAbsentee(3, { weaklyUpAfterMs: 0 })
     for (const n of [4, 5, 6]) s.admit(n)
     s.setVerdicts([3, 5])
     timedOut.add(uid(6))
@@ -323,7 +323,7 @@ describe('Q7: a partial step', () => {
   })
 
   it('makes a waiting joiner weakly up', () => {
-    const { s, act, step } = withAbsentee(3, { weaklyUpAfterMs: 1000 })
+    const { s, act, step } = withAbsentee(3, { weaklyUpAfterMs: 1000, isWeaklyUpExplicit: true })
     s.admit(4)
     step(2)
     expect([act(999).status(4), act(1000).status(4)]).toEqual(['joining', 'weaklyUp'])
@@ -332,6 +332,7 @@ describe('Q7: a partial step', () => {
   it('promotes no more joiners than a static quorum allows', () => {
     const { s, act, step } = withAbsentee(4, {
       downing: staticQuorum({ quorumSize: 3, stableAfterMs: 5000 }),
+      weaklyUpAfterMs: 0,
     })
     for (const n of [5, 6]) s.admit(n)
     step(2, 3)
@@ -369,21 +370,39 @@ describe('a full step on an epoch from before a mark', () => {
   })
 })
 
-describe('under manual downing, while a voter is unreachable', () => {
-  const downing = manual()
-
+describe('joiners beside an unreachable voter', () => {
   it.each<[string, Setup, number[], string]>([
     ['at once', {}, [3], 'weaklyUp'],
+    ['at once without a quorum', {}, [2, 3], 'weaklyUp'],
+    ['at once under manual downing', { downing: manual() }, [3], 'weaklyUp'],
+    ['at once with only full steps', FULL_STEPS, [3], 'weaklyUp'],
     ['after an explicit weaklyUpAfterMs', { isWeaklyUpExplicit: true }, [3], 'joining'],
     ['after the wait if no voter is unreachable', {}, [], 'joining'],
     ['after the wait if it leads only itself', { self: peer(4) }, [1, 2, 3], 'joining'],
-    ['after the wait if its settings select full steps', { aggregation: 'any' }, [3], 'joining'],
-  ])('M1: a joiner becomes weakly up %s', (_, setup, absent, status) => {
-    const { s, act } = stepsOf(3, { downing, ...setup })
+  ])('J1: a joiner becomes weakly up %s', (_, setup, absent, status) => {
+    const { s, act } = stepsOf(3, setup)
     s.state.merge(delta({ members: [entry(4, { status: 'joining', upNumber: 0 })] }), uid(2))
     s.setVerdicts(absent)
     expect([act().status(4), act(7000).status(4)]).toEqual([status, 'weaklyUp'])
   })
+
+  it.each([
+    ['is removed once it confirms its exit', false, 'removed'],
+    ['stays if its confirmation shows a promotion', true, 'exiting'],
+  ])('J2: without a quorum, a leaver that has never voted %s', (_, isPromoted, status) => {
+    const { s, act } = stepsOf(5)
+    s.admit(6)
+    s.setVerdicts([3, 4, 5])
+    for (const n of [2, 6]) s.move(n, 'leaving')
+    expect([act().status(2), s.status(6), act().status(6)]).toEqual(['leaving', 'exiting', 'exiting'])
+    if (isPromoted) s.state.merge(delta({ members: [entry(6, { origin: uid(3), seq: 99 })] }), uid(6))
+    s.setPresence(6, { exitConfirmed: true })
+    expect(act().status(6)).toBe(status)
+  })
+})
+
+describe('under manual downing, while a voter is unreachable', () => {
+  const downing = manual()
 
   it.each([
     ['alone', [2, 3], [1]],
