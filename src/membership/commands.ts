@@ -2,6 +2,7 @@
 import type { Uid } from '../base/address.js'
 import type { Context } from './context/context.js'
 import { prepareShutdown } from './convergence/cluster-shutdown.js'
+import type { FormationTracker } from './founding/formation-facts.js'
 import type { Broadcasts } from './gossip/broadcasts.js'
 import type { Command } from './input-kinds.js'
 import type { Joining } from './join/joining.js'
@@ -20,6 +21,7 @@ export class Commands {
     private readonly joining: Joining,
     private readonly leaving: Leaving,
     private readonly system: SystemMessages,
+    private readonly formation: FormationTracker,
   ) {}
 
   execute(input: Command): void {
@@ -47,7 +49,8 @@ export class Commands {
       case 'found':
         return this.joining.order()
       case 'goOnWithout':
-        return goOnWithout(this.context)
+        goOnWithout(this.context)
+        return this.formation.giveUpDownedDisks()
       case 'voting':
         this.leaving.isVoting = input.isVoting
         return

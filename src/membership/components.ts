@@ -147,6 +147,7 @@ export class Components {
       this.joining,
       this.leaving,
       this.system,
+      this.formation,
     )
     this.selfQuarantine = new SelfQuarantine(context, this.joining, this.clusterMerge, this.end.bind(this))
     this.centers = this.makeCenters(settings.site?.dataCenter)

@@ -84,7 +84,7 @@ function waitText(wait: AuthorityWait, self: string | undefined): string {
         return `${WORK} wait until these members have left, because they differ in having an \`arbiter\`: ${names}. Restart them with the options of this node`
       return votesText(wait, self)
     case 'formerMembers':
-      return `${WORK} wait for these former members, whose disks may have newer state: ${names}. Start them with their dataDir. If they are lost for good, ${OVERRIDE}. The override gives up state that only they have saved`
+      return `${WORK} wait for these former members, whose disks may have newer state: ${names}. They may also be running behind a partition. Start them with their dataDir, or repair the network. If they are lost for good, ${OVERRIDE}. The override gives up state that only they have saved`
     case 'arbiter':
       return detail === undefined
         ? `${WORK} wait until ${names || 'another coordinator'} stops renewing the arbiter's lease. If this lasts, repair the network to that node, and check that no other cluster uses the same arbiter object`

@@ -8,7 +8,14 @@
  * Rule numbers such as A7 refer to `docs/internals/rules.md`.
  */
 
-import { type Address, addressKey, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import {
+  type Address,
+  addressKey,
+  NO_UID,
+  sameAddress,
+  type Uid,
+  type UniqueAddress,
+} from '../../base/address.js'
 import { type Context, earliest } from '../context/context.js'
 import type { Input } from '../model/machine-io.js'
 import type { LastMember } from '../model/settings.js'
@@ -41,8 +48,15 @@ export interface Absence {
   readonly isUndiscovered: boolean
 }
 
+/** U2: a member with a disk that this cluster has removed, and that may still run behind a partition. */
+export interface DownedDisk extends UniqueAddress {
+  /** An operator has told this node to continue without it. */
+  readonly isGivenUp?: boolean
+}
+
 export interface FormationFacts {
   firstStart(): FirstStart
+  downedDisks(): readonly DownedDisk[]
   /** F6: how much longer this node, if it has formed its cluster, listens for a running one. */
   listensForMs(): number
   /** True if the address is one of this node's configured seeds. */
@@ -77,6 +91,7 @@ export function formationFacts(node: {
 }): FormationFacts {
   return {
     firstStart: () => node.tracker().firstStart(node.nowMs()),
+    downedDisks: () => node.tracker().downedDisks(),
     listensForMs: () => node.tracker().wait.founderWaitMs(node.nowMs()),
     isSeed: (address) => node.tracker().isSeed(address),
     rememberedMembers: () => node.tracker().rememberedMembers(),
@@ -111,6 +126,8 @@ export class FormationTracker {
   movedVoters: readonly UniqueAddress[] = []
   hasRecord = false
   private recordHolder: UniqueAddress | undefined
+  /** By nodeId. This outlasts the tombstones. */
+  private readonly downed = new Map<string, DownedDisk>()
   private dialAtMs = 0
   private missingSeeds: readonly Address[]
   private isForced = false
@@ -183,6 +200,15 @@ export class FormationTracker {
     }
   }
 
+  downedDisks(): readonly DownedDisk[] {
+    if (this.context.state.membersVersion !== this.membersVersion) this.noteMembers()
+    return [...this.downed.values()]
+  }
+
+  giveUpDownedDisks(): void {
+    for (const disk of this.downedDisks()) this.downed.set(disk.nodeId, { ...disk, isGivenUp: true })
+  }
+
   absenceOf(address: Address, nowMs: number): Absence {
     return {
       refusedForMs: this.context.dials.refusedForMs(address, nowMs),
@@ -233,10 +259,27 @@ export class FormationTracker {
       const flagged = state.presences.values().find(({ hasRecord }) => hasRecord)
       this.recordHolder = flagged && state.members.get(flagged.uid)
     }
+    this.noteDownedDisks()
     if (this.missingSeeds.length === 0) return
     const members = state.members.values()
     const isMember = (at: Address) => members.some(({ address }) => sameAddress(address, at))
     this.missingSeeds = this.missingSeeds.filter((seed) => !isMember(dials.resolve(seed)))
+  }
+
+  /**
+   * U2. Without a quorum rule, two sides can remove each other. A tombstone does not say whether its member has
+   * stopped, but the generation of the lineage rises with the first removal of one that may not have.
+   */
+  private noteDownedDisks(): void {
+    const { state, settings } = this.context
+    if (this.hasRecord || settings.downing.isEnough !== undefined || !state.lineage?.generation) return
+    const isNewer = ({ nodeId, uid }: UniqueAddress) => uid > (this.downed.get(nodeId)?.uid ?? NO_UID)
+    for (const member of state.tombstones()) {
+      const { nodeId, uid, address, cause, hasDisk } = member
+      if (cause === 'downed' && hasDisk && isNewer(member)) this.downed.set(nodeId, { nodeId, uid, address })
+    }
+    for (const member of state.members.values())
+      if (member.upNumber > 0 && isNewer(member)) this.downed.delete(member.nodeId)
   }
 
   /** Empty once most awaited contacts are members, or all others keep refusing connections. */

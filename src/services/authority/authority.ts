@@ -393,20 +393,33 @@ export class Authority {
   }
 
   #settings(): AuthoritySettings {
-    const { runtime, storage, arbiter, failoverAfterMs, mayForget, formerNodeIds } = this.#options
+    const { runtime, storage, arbiter, failoverAfterMs, mayForget } = this.#options
     return {
       rule: this.#rule,
       isDurable: this.#register !== undefined && arbiter === undefined,
       hasArbiter: arbiter !== undefined,
       hasFastFailover: failoverAfterMs !== undefined || this.#hasShortLease,
       lacksMemory: storage === undefined && !mayForget,
-      diskPast: () => ({ awaits: this.#formerDisks?.awaited, formerNodeIds: formerNodeIds() }),
+      diskPast: () => this.#diskPast(),
       formation: runtime.formation,
       leaseMs: () => this.leaseMs,
       longLeaseMs: () => this.#longLeaseMs,
       isIndexBehind: () => storage?.fault !== undefined,
       termMin: () => this.#leaseUser?.termMin() ?? 0,
       isOwnCluster: (uid) => runtime.affiliationOf(uid) === 'member',
+    }
+  }
+
+  /** U1 and U2. A member without a disk stores no list, but must not start a history beside downed disks either. */
+  #diskPast(): ReturnType<AuthoritySettings['diskPast']> {
+    const downed = this.#formation.downedDisks()
+    return {
+      awaits: [
+        ...(this.#formerDisks?.awaited ?? []),
+        ...downed.map(({ nodeId, address }) => ({ nodeId, address })),
+      ],
+      givenUp: downed.flatMap(({ nodeId, isGivenUp }) => (isGivenUp ? nodeId : [])),
+      formerNodeIds: this.#options.formerNodeIds(),
     }
   }
 

@@ -143,6 +143,7 @@ const status = openObject<Status>({
   force: oneOf('operator', undefined),
   lacksMemory: optional(flag),
   awaits: optional(formerDisks),
+  givenUp: optional(list(text)),
   formerNodeIds: optional(list(text)),
   isDiskBehind: flag,
   isIndexBehind: optional(flag),

@@ -1,5 +1,5 @@
 /**
- * U1 in docs/internals/rules.md: the disks that a first history must wait for. A folder without a record cannot
+ * U1 and U2 in docs/internals/rules.md: the disks that a first history must wait for. A folder without a record cannot
  * tell whether the members that it remembers have continued without it. They may have newer state, or a history.
  *
  * The list is stored, because the remembered members change as soon as this node is in a cluster.
@@ -40,6 +40,7 @@ export class FormerDisks {
     })
     for (const type of ['clusterFounded', 'memberJoined', 'memberWeaklyUp', 'memberUp'] as const)
       cluster.on(type, () => this.#noteCluster())
+    cluster.on('memberRemoved', () => this.#awaitDowned())
     cluster.on('memberUp', ({ member }) =>
       this.#noteArrived(member.uid === cluster.self.uid ? cluster.state.members : [member]),
     )
@@ -77,6 +78,7 @@ export class FormerDisks {
     const remembered = new Set(formation.rememberedMembers().map(({ uid }) => uid))
     const isNew = !cluster.state.members.some(({ uid }) => remembered.has(uid))
     if (isNew && knowsOwnNames) this.#awaitRemembered()
+    this.#awaitDowned()
     const founder = formation.founder()
     if (founder === undefined || this.hasRecord()) return
     // This cluster knows what became of the disks that the folder last saw in it.
@@ -106,6 +108,16 @@ export class FormerDisks {
       .filter(({ nodeId }) => !known.has(nodeId) && this.directory.get(NODE + nodeId) !== undefined)
     const founder = this.#founder
     this.#set([...this.awaited, ...added.map(({ nodeId, address }) => ({ nodeId, address, founder }))])
+  }
+
+  /** U2. These have no `founder`, because their cluster does not know what became of them. */
+  #awaitDowned(): void {
+    if (this.hasRecord()) return
+    const { formation, cluster } = this.runtime
+    const known = new Set(this.awaited.map(({ nodeId }) => nodeId))
+    const added = formation.downedDisks().filter(({ nodeId, isGivenUp }) => !isGivenUp && !known.has(nodeId))
+    this.#set([...this.awaited, ...added.map(({ nodeId, address }) => ({ nodeId, address }))])
+    this.#noteArrived(cluster.state.members.filter(({ status }) => status === 'up'))
   }
 
   #set(awaited: readonly FormerDisk[]): void {

@@ -163,3 +163,89 @@ test.each([true, false])(
     expect(run.nodes[0].members).toHaveLength(1)
   },
 )
+
+describe('U2: members that are downed before the first lock', () => {
+  const options = { logger, downing: manual() }
+  const waitOf = (node: Cluster) => node.explain().authority?.wait
+  const waitFor = (...nodes: Cluster[]) => ({
+    reason: 'formerMembers',
+    missing: nodes.map(({ self }) => ({ nodeId: self.nodeId })),
+  })
+
+  /** The nodes that get the lock within a minute. */
+  async function holders(run: { advance(ms: number): Promise<unknown> }, ...nodes: Cluster[]) {
+    const granted: Cluster[] = []
+    for (const node of nodes)
+      node.lock('first').then(
+        () => granted.push(node),
+        () => {},
+      )
+    await run.advance(60_000)
+    return granted
+  }
+
+  /** The only seed is cut off, and each side downs the other. */
+  async function split(delayMs = 6000) {
+    const run = await testCluster(3, { ...options, seeds: SEEDS })
+    const [a, b, c] = run.nodes
+    run.cut(a, [b, c])
+    await run.advance(delayMs)
+    for (const other of [b, c]) a.down(other.self.uid)
+    b.down(a.self.uid)
+    await run.advance(delayMs / 2)
+    return run
+  }
+
+  test.each([0, 6000])('stop both sides until they merge, if downed %i ms after the cut', async (delayMs) => {
+    await using run = await split(delayMs)
+    const [a, b, c] = run.nodes
+    const granted = await holders(run, a, b)
+    expect(granted).toEqual([])
+    expect([waitOf(a), waitOf(c)]).toMatchObject([waitFor(b, c), waitFor(a)])
+    run.heal()
+    await run.advanceUntil(() => a.members.length === 3)
+    expect(await run.advanceUntil(c.withLock('second', () => 'held'))).toBe('held')
+  })
+
+  test('are awaited after a restart, until an override', async () => {
+    await using run = await split()
+    const [a, b, c] = run.nodes
+    for (const node of [a, b, c]) run.crash(node)
+    const node = await run.restart(a)
+    expect(await holders(run, node)).toEqual([])
+    expect(waitOf(node)).toMatchObject(waitFor(b, c))
+    expect(node.found()).toBe(true)
+    expect(await run.advanceUntil(node.withLock('second', () => 'held'))).toBe('held')
+  })
+
+  test.each([{}, { dataDir: false }] as const)('are awaited by a later member with %j', async (disk) => {
+    await using run = await testCluster(2, options)
+    const [a, b] = run.nodes
+    run.crash(b)
+    a.down(b.self.uid)
+    await run.advance(6000)
+    const later = await run.add(disk)
+    await run.advanceUntil(a.shutdown())
+    expect(await holders(run, later)).toEqual([])
+    expect(waitOf(later)).toMatchObject(waitFor(b))
+  })
+
+  test.each([
+    'has stopped by the command',
+    'has returned and left',
+    'has no disk',
+    'was given up',
+    'was downed by a quorum',
+  ])('are not awaited if one %s', async (how) => {
+    await using run = await testCluster(2, how === 'was downed by a quorum' ? { logger } : options)
+    const [a, b] = run.nodes
+    const c = await run.add({ rejoin: false, ...(how === 'has no disk' && { dataDir: false }) })
+    if (how !== 'has stopped by the command') run.crash(c)
+    await run.advance(6000)
+    if (how === 'was given up') b.goOnWithout([c.self.uid])
+    else b.down(c.self.uid)
+    await run.advanceUntil(() => a.members.length === 2)
+    if (how === 'has returned and left') await run.advanceUntil((await run.restart(c)).shutdown())
+    expect(await holders(run, a)).toHaveLength(1)
+  })
+})

@@ -145,6 +145,7 @@ interface Call extends CallOptions {
 
 /** A node that has founded nothing, and knows nothing about absent nodes. */
 const FORMATION: FormationFacts = {
+  downedDisks: () => [],
   firstStart: () => ({ isAllowed: false, missingSeeds: [], isForced: false }),
   listensForMs: () => 0,
   isSeed: () => false,

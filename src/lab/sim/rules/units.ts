@@ -99,6 +99,9 @@ export class UnitRules {
     const members = this.processes.membersOf(node)
     if (members.some(({ authority }) => authority.record !== undefined))
       return areVotersDurable && !isQuorumOfHeldRecords(this.processes, members)
+    // U2: a disk was downed before the first history, and has not returned.
+    const isAway = ({ nodeId }: SimNode) => !members.some(({ member }) => member.node.nodeId === nodeId)
+    if (areVotersDurable && sim.downing.isEnough === undefined && sim.nodes.some(isAway)) return true
     return !members.some(({ member }) => sim.seeds.some((seed) => sameAddress(seed, member.node.address)))
   }
 

@@ -102,10 +102,14 @@ export function hasMemory({ settings }: Context, peers: readonly AnsweredPeer[])
   return (seeds.length > 0 ? seeds : peers).some(({ status }) => status.lacksMemory !== true)
 }
 
-/** U1: the former members whose disks some member waits for, and that have not answered under any nodeId. */
+/** U1 and U2: the former members whose disks some member waits for, and that have not answered under any nodeId. */
 export function missingDisks(peers: readonly AnsweredPeer[]): readonly FormerDisk[] {
   const present = new Set(
-    peers.flatMap(({ member, status }) => [member.nodeId, ...(status.formerNodeIds ?? [])]),
+    peers.flatMap(({ member, status }) => [
+      member.nodeId,
+      ...(status.formerNodeIds ?? []),
+      ...(status.givenUp ?? []),
+    ]),
   )
   const missing = peers
     .flatMap(({ status }) => status.awaits ?? [])

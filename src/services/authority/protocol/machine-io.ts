@@ -24,7 +24,7 @@ export interface AuthoritySettings {
     'firstStart' | 'absenceOf' | 'isSeed' | 'countsOnlyDisks' | 'countedAmong'
   >
   /** U1: what this node's disk adds to its status while it has no record. */
-  diskPast(): Pick<Status, 'awaits' | 'formerNodeIds'>
+  diskPast(): Pick<Status, 'awaits' | 'givenUp' | 'formerNodeIds'>
   leaseMs(): number
   /** The lease time without R6. */
   longLeaseMs(): number

@@ -128,6 +128,8 @@ export interface Status {
   /** U1, from a member without a record: the disks that it waits for, and the former nodeIds of its own. */
   readonly awaits?: readonly FormerDisk[] | undefined
   readonly formerNodeIds?: readonly string[] | undefined
+  /** U2: the nodeIds of downed disks that no member needs to wait for, by an operator's override. */
+  readonly givenUp?: readonly string[] | undefined
   /** Its disk refuses or delays a write, so the votes above are behind. */
   readonly isDiskBehind: boolean
   /** Its disk hangs, or has refused the last write to the index or of its votes. */
