@@ -37,15 +37,16 @@ class EnvState {
   void Remove(const io::NodeHost* host);
 
  private:
-  explicit EnvState(napi_env env) : env_(env), lanes_(env) {}
+  // The environments that have not been cleaned up, and their threads.
+  struct Registry;
 
-  void AbandonAtExit();
-  // Detaches all transports. The control thread stops with the last transport of the process.
-  void AbandonAll();
+  explicit EnvState(napi_env env) : lanes_(env) {}
+
+  static Registry& Living();
+  static void OnProcessExit();
   void OnTurn();
   void OnCleanup(napi_async_cleanup_hook_handle hook);
 
-  napi_env env_;
   io::JsLoop loop_;
   LaneBindings lanes_;
   std::vector<uint8_t> log_memory_;

@@ -99,11 +99,15 @@ Napi::Value TransportWrap::Start(const Napi::CallbackInfo& info) {
   return Napi::Boolean::New(env, true);
 }
 
-void TransportWrap::Abandon() {
-  if (!attached_) return;
+void TransportWrap::LeaveControlThread() {
   attached_ = false;
   host_->Abandon();
   io::ControlThread::Release();
+}
+
+void TransportWrap::Abandon() {
+  if (!attached_) return;
+  LeaveControlThread();
   EnvState* state = EnvState::Of(Env());
   state->Remove(host_.get());
   if (!options_.dials_only) state->Loop()->Unhold();

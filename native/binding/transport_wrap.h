@@ -22,6 +22,8 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   void OnWake();
   // Leaves the control thread at once; no event follows. Idempotent.
   void Abandon();
+  // The part of Abandon that needs no V8. The transport must be attached.
+  void LeaveControlThread();
 
  private:
   // (ring: ArrayBuffer, onWake: () => void). The ring's size must be a power of two. `dispose` releases both,

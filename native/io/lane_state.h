@@ -18,6 +18,7 @@ struct LaneTable::Lane {
   KeptBytes kept;
   std::unique_ptr<TlsSession> tls;
   std::vector<uint8_t> unsent;  // ciphertext or formerly held bytes that the kernel has not accepted yet
+  std::unique_ptr<std::vector<uint8_t>> until_exit;  // plaintext; null before HoldUntilExit
   uint64_t burst_until_ns = 0;
   uint64_t held_since_ns = 0;
   size_t held_bytes = 0;  // not 0 while HeldWrites may use the socket; `unsent` is then empty

@@ -27,6 +27,10 @@ size_t LaneTable::Write(int32_t index, Parts parts, WriteKind kind) {
   size_t total = 0;
   for (const core::Bytes part : parts) total += part.size();
   if (lane == nullptr || lane->write_closed || total == 0) return 0;
+  if (lane->until_exit != nullptr) {
+    for (const core::Bytes part : parts) lane->until_exit->insert(lane->until_exit->end(), part.begin(), part.end());
+    return total;
+  }
   const bool is_small =
       kind != WriteKind::kBatch && total <= kSmallWriteBytesMax && lane->unsent.empty() && !lane->write_blocked;
   if (is_small && (kind == WriteKind::kGathered || lane->gathers) && held_.Start()) {
@@ -125,6 +129,22 @@ void LaneTable::EndPhase() {
   written_.clear();
   held_.OnEmpty();
   uv_check_stop(&check_);
+}
+
+void LaneTable::HoldUntilExit(int32_t index) {
+  Lane* lane = Find(index);
+  if (lane != nullptr && lane->until_exit == nullptr) lane->until_exit = std::make_unique<std::vector<uint8_t>>();
+}
+
+void LaneTable::SendAtExit() {
+  EndPhase();
+  for (const Slot& slot : slots_) {
+    if (slot.lane == nullptr || slot.lane->until_exit == nullptr) continue;
+    const auto held = std::move(slot.lane->until_exit);
+    const core::Bytes bytes = *held;
+    if (!slot.lane->unsent.empty()) SendUnsent(slot.lane);
+    Write(slot.lane->index, {&bytes, 1}, WriteKind::kBatch);
+  }
 }
 
 size_t LaneTable::Send(Lane* lane, Parts parts) {

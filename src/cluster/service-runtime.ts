@@ -83,7 +83,7 @@ export interface ServiceRuntime {
   publish(event: ShellEvent): void
   /** Shows an exception of application code that has no event, if the node has no logger. */
   taskFailed?(source: string, error: unknown): void
-  /** Writes a message to the other members before it returns, as far as their connections are open and have room. */
+  /** Sends a message to the other members once this thread can run no more JavaScript, on the open lanes that can. */
   sendAtExit(topic: string, bytes: Uint8Array): void
   affiliationOf(uid: Uid): Affiliation
   /** The date reported by the member that admitted this node. */

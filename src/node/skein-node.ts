@@ -313,13 +313,12 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   #releaseAtExit(atExit: AtExit, { clock }: NodeParts): void {
-    const { stop, announce } = this.#services.exitSteps
-    const stopAndClose = () => {
+    const exitAndClose = () => {
       // A process can survive its `exit` event, if the application emits it or catches a listener's exception.
       clock.schedule(0, () => void this.close())
-      stop()
+      this.#services.exit()
     }
-    this.once('closed', atExit({ stop: stopAndClose, announce }))
+    this.once('closed', atExit(exitAndClose))
   }
 
   /** Resolves when the member and all its services have closed. */

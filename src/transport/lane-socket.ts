@@ -54,6 +54,11 @@ export interface LaneSocket {
   writev?(parts: readonly Uint8Array[]): number
   /** Writes the held bytes now. A socket that does so by itself when the process exits needs no such method. */
   uncork?(): void
+  /**
+   * Holds all later writes until this thread can run no more JavaScript. `shutdown` and `destroy` discard them.
+   * Returns false, and does nothing, if the socket cannot write that late.
+   */
+  holdUntilExit?(): boolean
   /** Pauses or resumes reading. `onEnd` is deferred while reading is paused. */
   setReading(on: boolean): void
   /**

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { describe, expect, onTestFinished, test } from 'vitest'
+import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { formatAddress } from '../../src/base/address.js'
 import { type JoinOptions, joinCluster } from '../../src/node/index.js'
 import { silent } from '../../src/transport/network-options.js'
@@ -16,7 +16,7 @@ const NODE = { name: 'exit', listen: '127.0.0.1:0', failoverAfterMs: 3_600_000 }
 
 async function deploy(
   given: Partial<JoinOptions>,
-  program: { how: string; count?: number; inWorker?: boolean },
+  program: { how: string; hook?: string; count?: number; inWorker?: boolean },
 ) {
   const join = async (more?: Partial<JoinOptions>) => {
     const node = await joinCluster({ ...NODE, ...given, ...more, logger: silent })
@@ -34,46 +34,72 @@ async function deploy(
   const closed = once(child, 'close')
   await waitFor(() => lines.includes('ready'))
   await waitFor(() => first.explain().authority?.voters === first.members.length)
-  child.stdin.write('end\n')
-  const lock = (index = 0) => first.lock(`lock-${index}`, { timeoutMs: WAIT_MS })
-  return { lines, lock, code: closed.then(([code]) => code) }
+  const proceed = () => child.stdin.write('end\n')
+  proceed()
+  // The oldest member would take the singleton from a running process.
+  if (program.hook !== undefined) await waitFor(() => lines.includes('hook'))
+  const start = vi.fn()
+  first.singleton('job', { run: start, handle: () => 'new' })
+  const lock = (index = 0, timeoutMs = WAIT_MS) => first.lock(`lock-${index}`, { timeoutMs })
+  const staysHeld = (forMs = 1000) =>
+    expect(lock(0, forMs)).rejects.toMatchObject({ code: expect.stringMatching(/TIMEOUT$/) })
+  return {
+    lines,
+    lock,
+    staysHeld,
+    proceed,
+    hasJob: () => start.mock.calls.length > 0,
+    code: closed.then(([code]) => code),
+  }
 }
 
-describe.each(['native', 'net'] as const)('on %s', { timeout: 3 * WAIT_MS }, (transport) => {
-  const it = test.skipIf(transport === 'native' && NATIVE_MISSING)
-
-  it.each([
+describe.skipIf(NATIVE_MISSING)('a process on the addon', { timeout: 3 * WAIT_MS }, () => {
+  test.each([
     ['exit', 7, {}],
     ['throw', 1, { unixSockets: false }],
     ['reject', 1, { secret: 'x'.repeat(32) }],
+    ['exitInListener', 8, {}],
   ])(
-    '%s frees the lock after the listeners of the application, and keeps the code %i',
+    'aborts before its listeners on %s, frees its lock, and keeps the code %i',
     async (how, code, options) => {
-      const run = await deploy({ transport, ...options }, { how })
+      const run = await deploy(options, { how })
       await run.lock()
-      expect([await run.code, run.lines]).toEqual([code, ['ready', 'exit true', 'abort false']])
+      expect([await run.code, run.lines]).toEqual([code, ['ready', 'abort false', 'exit false']])
     },
   )
 
-  it('a worker thread that exits frees its lock', async () => {
-    await (await deploy({ transport }, { how: 'exit', inWorker: true })).lock()
+  test.each([
+    ['listener', 'exit'],
+    ['emit', 'throw'],
+    ['reallyExit', 'exit'],
+  ])('keeps its work until a hook in %s has ended', async (hook, how) => {
+    const run = await deploy({}, { how, hook })
+    await run.staysHeld()
+    expect(run.hasJob()).toBe(false)
+    run.proceed()
+    await Promise.all([run.lock(), waitFor(run.hasJob)])
   })
-})
 
-describe('a process', { timeout: 3 * WAIT_MS }, () => {
-  test.skipIf(NATIVE_MISSING)('frees its lock over TLS', async () => {
+  test('keeps its work during a hook that outlasts the lease', async () => {
+    const run = await deploy({ failoverAfterMs: 6000 }, { how: 'exit', hook: 'emit' })
+    await run.staysHeld(9000)
+    expect(run.hasJob()).toBe(false)
+    run.proceed()
+    await run.lock()
+  })
+
+  test('frees the lock of a worker thread that exits', async () => {
+    await (await deploy({}, { how: 'exit', inWorker: true })).lock()
+  })
+
+  test('frees its lock over TLS', async () => {
     const tls = new Authority('ca').issue({ hosts: ['127.0.0.1'] })
-    await (await deploy({ transport: 'native', tls }, { how: 'throw' })).lock()
+    await (await deploy({ tls }, { how: 'throw' })).lock()
   })
 
   test('frees the locks of all its nodes', async () => {
     const run = await deploy({}, { how: 'exit', count: 2 })
     await Promise.all([run.lock(0), run.lock(1)])
-  })
-
-  test('keeps its lease if a listener of the application has yet to run', async () => {
-    const run = await deploy({}, { how: 'lateListener' })
-    expect([await run.code, run.lines]).toEqual([7, ['ready', 'exit true', 'exit true']])
   })
 
   test('frees its lock and keeps its code if an abort listener exits too', async () => {
@@ -82,9 +108,17 @@ describe('a process', { timeout: 3 * WAIT_MS }, () => {
     expect(await run.code).toBe(1)
   })
 
-  test('that survives its exit event closes its node', async () => {
-    const run = await deploy({ transport: 'net' }, { how: 'survive' })
-    await waitFor(() => run.lines.includes('closed'))
-    expect(run.lines).toEqual(['ready', 'abort false', 'closed'])
+  test('that survives its exit event closes its node, and announces nothing', async () => {
+    const run = await deploy({}, { how: 'survive' })
+    expect([await run.code, run.lines]).toEqual([7, ['ready', 'abort false', 'closed']])
+    await run.staysHeld()
   })
+})
+
+test('a process on `net` aborts before its listeners, and announces nothing', {
+  timeout: 3 * WAIT_MS,
+}, async () => {
+  const run = await deploy({ transport: 'net' }, { how: 'exit' })
+  expect([await run.code, run.lines]).toEqual([7, ['ready', 'abort false', 'exit false']])
+  await run.staysHeld()
 })

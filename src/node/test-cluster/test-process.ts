@@ -5,7 +5,7 @@
 import { type Address, sameAddress } from '../../base/address.js'
 import { addressList, callable, text } from '../../base/options/checks.js'
 import type { Logger } from '../../base/options/types.js'
-import type { AtExit, ExitSteps } from '../../base/platform/process-exit.js'
+import type { AtExit } from '../../base/platform/process-exit.js'
 import type { ShellClock } from '../../base/time/clock.js'
 import { Deferred } from '../../base/time/deferred.js'
 import type { Clock, Timer } from '../../base/time/virtual-clock.js'
@@ -69,7 +69,7 @@ export class TestProcess {
   readonly #network: TestNetwork
   readonly #clock: ProcessClock
   readonly #setUp = new Deferred<void>()
-  #exitSteps: ExitSteps | undefined
+  #exitStep: (() => void) | undefined
 
   constructor(world: TestWorld, machine: TestMachine, options: TestNodeOptions, contacts: Contacts) {
     this.machine = machine
@@ -168,10 +168,10 @@ export class TestProcess {
     }
   }
 
-  readonly #atExit: AtExit = (steps) => {
-    this.#exitSteps = steps
+  readonly #atExit: AtExit = (step) => {
+    this.#exitStep = step
     return () => {
-      this.#exitSteps = undefined
+      this.#exitStep = undefined
     }
   }
 
@@ -180,8 +180,7 @@ export class TestProcess {
     this.node = node
     disks.set(node, this.machine.disk)
     exits.set(node, () => {
-      this.#exitSteps?.stop()
-      this.#exitSteps?.announce()
+      this.#exitStep?.()
       this.crash()
     })
     node.once('closed', () => {

@@ -3,7 +3,6 @@
  * use it.
  */
 
-import type { ExitSteps } from '../../base/platform/process-exit.js'
 import type { Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../../cluster/lifecycle/incarnation.js'
@@ -212,13 +211,11 @@ export class Services {
   }
 
   /** R8: gives up the lease when the process exits. */
-  readonly exitSteps: ExitSteps = {
-    stop: () => {
-      // The lease ends first, so that no abort listener finds it valid.
-      this.authority.stop()
-      this.stop()
-    },
-    announce: () => this.authority.announceExit(),
+  exit(): void {
+    // The lease ends first, so that no abort listener finds it valid.
+    this.authority.stop()
+    this.stop()
+    this.authority.announceExit()
   }
 
   /** Call it after the node has closed. Resolves when all pending writes have finished. */

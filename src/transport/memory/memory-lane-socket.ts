@@ -44,6 +44,11 @@ export class MemoryLaneSocket implements LaneSocket, StreamHandler {
     return this.stream.writeSome(bytes.slice(from, to))
   }
 
+  /** The peer shares this thread, so it can read nothing before the exit is over. */
+  holdUntilExit(): boolean {
+    return true
+  }
+
   setReading(on: boolean): void {
     // Redeliver the unconsumed bytes: they may hold a complete frame, and no more data may arrive.
     if (on && !this.wantsReading && this.unconsumed.length > 0) {

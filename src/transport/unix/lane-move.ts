@@ -246,6 +246,10 @@ export class TcpLeg implements LaneSocket {
     this.socket.uncork?.()
   }
 
+  holdUntilExit(): boolean {
+    return this.socket.holdUntilExit?.() ?? false
+  }
+
   setReading(on: boolean): void {
     this.ownerReads = on
     if (this.owner !== undefined) this.socket.setReading(on)

@@ -224,8 +224,7 @@ export class SimProcess {
 
   private runExitEvent({ frozen, ended }: SimNode): void {
     if (frozen || ended !== undefined) return
-    this.services.exitSteps.stop()
-    this.services.exitSteps.announce()
+    this.services.exit()
     this.all.sim.runner.notePromises()
   }
 
