@@ -1,5 +1,5 @@
 // Decides when the TLS dials of this process start their handshakes, like
-// `src/transport/net/handshake-queue.ts`, which explains the rules. Control thread only.
+// `src/transport/net/queued-tls.ts`, which explains the rules. Control thread only.
 #pragma once
 
 #include <cstdint>

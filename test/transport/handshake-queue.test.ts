@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { DialPriority } from '../../src/transport/control/io.js'
 import { TRANSPORT_LIMITS } from '../../src/transport/limits.js'
-import { HandshakeQueue, type Ticket } from '../../src/transport/net/handshake-queue.js'
+import { HandshakeQueue, type Ticket } from '../../src/transport/net/queued-tls.js'
 
 const { tlsStartsMax, tlsDialsPerAddressMax, tlsOldestEvery, tlsQueueMaxMs } = TRANSPORT_LIMITS
 

@@ -339,7 +339,7 @@ export class DataCenters {
  * Builds the deltas that describe this data centre to others: the members that have come up, with their
  * metadata and published reachability.
  *
- * `DataCenters` sends them to the remote nodes that follow this one, where `remote-members.ts` applies
+ * `DataCenters` sends them to the remote nodes that follow this one, where `remote-center.ts` applies
  * them.
  */
 export class LocalMembers {

@@ -9,10 +9,7 @@ import type { WebSocket } from 'ws'
 import { EVENT_CHANNEL } from '../../../src/cluster/events/hub.js'
 import { ErrorBoundary } from '../../../src/operate/management/error-boundary.js'
 import { type Medium, SharedEventFeed } from '../../../src/operate/management/event-feed.js'
-import {
-  StreamSubscriber,
-  WebSocketSubscriber,
-} from '../../../src/operate/management/hosts/http-subscribers.js'
+import { StreamSubscriber, WebSocketSubscriber } from '../../../src/operate/management/hosts/http.js'
 import { MANAGEMENT_LIMITS } from '../../../src/operate/management/limits.js'
 import { silent } from '../../../src/transport/network-options.js'
 

@@ -5,7 +5,7 @@
 import { afterEach, beforeEach, describe, expect, it, vi } from 'vitest'
 import type { Membership } from '../../../src/cluster/membership.js'
 import { json } from '../../../src/operate/management/exchange.js'
-import { UwsHost } from '../../../src/operate/management/hosts/uws.js'
+import { UwsHost, UwsStreamSubscriber } from '../../../src/operate/management/hosts/uws.js'
 import type {
   Uws,
   UwsApp,
@@ -13,7 +13,6 @@ import type {
   UwsResponse,
   UwsWebSocket,
 } from '../../../src/operate/management/hosts/uws-api.js'
-import { UwsStreamSubscriber } from '../../../src/operate/management/hosts/uws-subscribers.js'
 import { ALLOWED, desk } from './desk.js'
 import { emitAs } from './support.js'
 

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
+import { SeekPlan } from '../../../src/services/storage/database.js'
 import type { Table } from '../../../src/services/storage/level-manifest.js'
-import { SeekPlan } from '../../../src/services/storage/seek-plan.js'
 
 function table(number: number, level: number, smallest: string, largest: string, bytes = 2 ** 21): Table {
   return { number, level, smallest, largest, bytes, start: `${level} ${smallest}` }
