@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { VirtualClock } from '../../src/base/time/virtual-clock.js'
 import type { ShellEventType } from '../../src/cluster/events/events.js'
 import { EventHub, type Listener } from '../../src/cluster/events/hub.js'
-import { Removals } from '../../src/cluster/removal-waits.js'
+import { Removals } from '../../src/cluster/lifecycle/graceful-exit.js'
 import type { ClusterState, Member } from '../../src/membership/model/model.js'
 import { silent } from '../../src/transport/network-options.js'
 

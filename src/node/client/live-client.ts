@@ -68,9 +68,9 @@ import type {
   TransportIdentity,
 } from '../../transport/transport.js'
 import type { TransportPlan } from '../create-transport.js'
-import { ContactLinks } from './contact-links.js'
-import { Follower } from './follower.js'
 import { CLIENT_LIMITS } from './limits.js'
+import { ContactLinks } from './member-connections.js'
+import { Follower } from './member-list-poller.js'
 import { isInUse, PauseRecovery } from './pause-recovery.js'
 import { ShardRouter } from './shard-router.js'
 

@@ -1,14 +1,14 @@
 /** Waits for a member's removal. Other members can block it indefinitely, so a timeout names the blockers. */
 
-import { SkeinError } from '../base/errors.js'
-import type { ShellClock } from '../base/time/clock.js'
-import { Deferred } from '../base/time/deferred.js'
-import { withTimeout } from '../base/time/with-timeout.js'
-import type { ClusterState, Member } from '../membership/model/model.js'
-import type { ShutdownSequence } from '../messaging/shutdown/shutdown-sequence.js'
-import type { EventOf } from './events/events.js'
-import type { EventHub } from './events/hub.js'
-import { blockersText, nodeText } from './text/events.js'
+import { SkeinError } from '../../base/errors.js'
+import type { ShellClock } from '../../base/time/clock.js'
+import { Deferred } from '../../base/time/deferred.js'
+import { withTimeout } from '../../base/time/with-timeout.js'
+import type { ClusterState, Member } from '../../membership/model/model.js'
+import type { ShutdownSequence } from '../../messaging/shutdown/shutdown-sequence.js'
+import type { EventOf } from '../events/events.js'
+import type { EventHub } from '../events/hub.js'
+import { blockersText, nodeText } from '../text/events.js'
 
 export class Removals {
   readonly #hub: EventHub
