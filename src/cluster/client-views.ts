@@ -49,7 +49,7 @@ function viewOf(state: ClusterState) {
   return view
 }
 
-export function serveView(node: Pick<Membership, 'handle' | 'until' | 'state'>): void {
+export function serveMemberList(node: Pick<Membership, 'handle' | 'until' | 'state'>): void {
   node.handle(VIEW_TOPIC, async (bytes, { signal }) => {
     const known = Buffer.from(bytes).toString('latin1', 0, 64)
     const differsFromClient = (state: ClusterState) => viewOf(state).version !== known

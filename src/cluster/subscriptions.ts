@@ -1,39 +1,43 @@
-/** A node's event subscription API: listeners, iterators, promises and support for `node:events`. */
+/** What a member adds to `on`, `once` and `off`: `until`, event iterators and support for `node:events`. */
 
-import { refuseOptions } from '../base/options/argument.js'
 import { abortSignal, integer } from '../base/options/checks.js'
 import { intendedName } from '../base/options/nearest.js'
 import { refuseUnknownEvent } from '../base/options/spelling.js'
-import type { ShellClock } from '../base/time/clock.js'
+import { queueMicrotask } from '../base/time/unfaked.js'
 import type { ClusterState } from '../membership/model/model.js'
-import { Messenger } from '../messaging/messenger.js'
-import type { ListenOptions, Registration } from '../messaging/registration.js'
-import type { EventOf, ShellEventType, StreamItem } from './events/events.js'
+import { BaseNode } from '../messaging/base-node.js'
+import type { ShellEvent, ShellEventType, StreamItem } from './events/events.js'
 import { type EventHub, internal, type Listener } from './events/hub.js'
 import { EVENT_TYPES } from './events/types.js'
 import { RUNTIME_LIMITS } from './limits.js'
 import type { NodeReference } from './messaging/member-lookup.js'
 import type { EventsOptions } from './options/method-options.js'
 import { METHOD_CHECKS } from './options/method-options.js'
-import { type WaitOptions, Waits } from './waits.js'
+import { until, type WaitOptions } from './waits.js'
 
 const bufferMaxCheck = integer(1, RUNTIME_LIMITS.eventsBufferCeiling)
 
-export abstract class NodeEvents extends Messenger<NodeReference> {
+export abstract class NodeEvents extends BaseNode<NodeReference, ShellEvent> {
   readonly #hub: EventHub
-  readonly #waits: Waits
   #target: EventTarget | undefined
 
-  constructor(hub: EventHub, clock: ShellClock) {
-    super()
+  constructor(hub: EventHub) {
+    super('Cluster', hub.listeners)
     this.#hub = hub
-    this.#waits = new Waits(hub, clock, () => this.state)
+    const { waits } = hub.listeners
+    waits.describe = () => membersText(this.state)
+    hub.on('closed', (closed) => {
+      hub.listeners.last = closed
+      // Defer the rejections, so that waits for this event or the final state resolve first.
+      queueMicrotask(() => waits.end(closed.reason))
+    })
   }
 
   abstract get state(): ClusterState
 
   until(predicate: (state: ClusterState) => unknown, options: WaitOptions = {}): Promise<ClusterState> {
-    return this.#waits.until(predicate, options)
+    const onChange = (check: () => void) => this.#hub.onChange(check)
+    return until(this.#hub.listeners.waits, () => this.state, onChange, predicate, options)
   }
 
   events(options: EventsOptions = {}): AsyncIterableIterator<StreamItem, undefined> & Disposable {
@@ -41,31 +45,6 @@ export abstract class NodeEvents extends Messenger<NodeReference> {
     const bufferMax = bufferMaxCheck(options.bufferMax ?? RUNTIME_LIMITS.eventsBufferMax, 'bufferMax')
     const signal = abortSignal(options.signal, 'signal')
     return this.#hub.open(bufferMax, () => this.state, signal)
-  }
-
-  on<T extends ShellEventType>(type: T, listener: Listener<T>, options: ListenOptions): Registration
-  on<T extends ShellEventType>(type: T, listener: Listener<T>): this
-  on<T extends ShellEventType>(type: T, listener: Listener<T>, options?: ListenOptions): this | Registration {
-    const registration = this.#hub.listeners.on(type, listener, options)
-    return options === undefined ? this : registration
-  }
-
-  once<T extends ShellEventType>(type: T, options?: WaitOptions): Promise<EventOf<T>>
-  once<T extends ShellEventType>(type: T, listener: Listener<T>): this
-  once<T extends ShellEventType>(
-    type: T,
-    second: Listener<T> | WaitOptions = {},
-    extra?: unknown,
-  ): this | Promise<EventOf<T>> {
-    if (typeof second !== 'function') return this.#waits.once(type, second)
-    refuseOptions(extra)
-    this.#hub.once(type, second)
-    return this
-  }
-
-  off<T extends ShellEventType>(type: T, listener: (event: EventOf<T>) => void): this {
-    this.#hub.off(type, listener)
-    return this
   }
 
   /** Alias of `off`, which `once` and `on` of `node:events` require. */
@@ -106,4 +85,9 @@ function eventTargetOf(hub: EventHub): EventTarget {
       internal((detail) => target.dispatchEvent(new CustomEvent(type, { detail }))),
     )
   return target
+}
+
+function membersText({ members, unreachable }: ClusterState): string {
+  const up = members.filter(({ status }) => status === 'up').length
+  return `; of ${members.length} member(s) ${up} are up and ${unreachable.length} unreachable`
 }

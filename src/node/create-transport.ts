@@ -1,8 +1,7 @@
 /** `createTransport`: messaging without cluster membership, with peers identified by address. */
 
-import { type InspectOptions, inspect } from 'node:util'
 import { type Address, formatAddress, parseAddress, type Uid } from '../base/address.js'
-import { listenerMethod, optionsObject, refuseOptions } from '../base/options/argument.js'
+import { listenerMethod, optionsObject } from '../base/options/argument.js'
 import { callable, flag, integer, logger, text } from '../base/options/checks.js'
 import { DefaultLogger, needsAction } from '../base/options/default-logger.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
@@ -10,28 +9,24 @@ import { namesOf, Reader } from '../base/options/reader.js'
 import type { AddressOption, Logger, SecretOption } from '../base/options/types.js'
 import { backgroundClock, type ShellClock, systemClock } from '../base/time/clock.js'
 import { NodeCertificates, warnOfCertificate } from '../cluster/diagnostics/node-certificates.js'
+import { BaseNode } from '../messaging/base-node.js'
 import { readMessaging } from '../messaging/check-options.js'
 import type { MessagingEndpoint } from '../messaging/endpoint.js'
-import { type AnyListener, Listeners } from '../messaging/events/listeners.js'
-import { PendingWaits, type WaitOptions } from '../messaging/events/pending-waits.js'
+import { Listeners } from '../messaging/events/listeners.js'
 import { StandaloneMessaging } from '../messaging/instances/standalone-messaging.js'
 import type { RouterTarget, TransportRouterOptions } from '../messaging/instances/targets.js'
-import type { TransportRouters } from '../messaging/instances/transport-routers.js'
 import { type EndpointEnvironment, LiveEndpoint } from '../messaging/live-endpoint.js'
 import type { MessageTransport, MessageTransportEvent, PeerAddress } from '../messaging/message-transport.js'
-import { Messenger } from '../messaging/messenger.js'
 import { OBSERVED, ObservedTransport } from '../messaging/observed/observed-transport.js'
 import { TransportLog } from '../messaging/observed/transport-log.js'
 import type { MessagingOptions, ResolvedMessagingOptions } from '../messaging/options.js'
 import type { PeerLink } from '../messaging/peers/peer-link.js'
-import type { ListenOptions, Registration } from '../messaging/registration.js'
 import type { Router } from '../messaging/routing/router.js'
 import { ProcessHold } from '../messaging/shutdown/process-hold.js'
 import { TransportShutdown, type TransportShutdownOptions } from '../messaging/shutdown/transport-shutdown.js'
 import type { ManagementOptions } from '../operate/management/options.js'
 import { callerAddress } from '../transport/caller-address.js'
 import { chooseTransport, type TransportChoice } from '../transport/choice.js'
-import type { LaneDialler } from '../transport/data/data-plane.js'
 import { withLanes } from '../transport/data/lane-status.js'
 import { STANDALONE_NAME } from '../transport/defaults.js'
 import { nextUid } from '../transport/incarnation.js'
@@ -132,13 +127,17 @@ export async function startTransport(
   )
   const { identity, tls } = settings
   const isInBackground = !listens && environment.clock === systemClock
-  const ofEndpoint = isInBackground ? { ...environment, clock: backgroundClock } : environment
-  const node = new StandaloneNode(
-    transport,
-    identity,
-    { log, dial, listens, isInBackground, tls, host: settings.advertise?.host, ...environment },
-    (self, dialler) => new LiveEndpoint(messaging, ofEndpoint, dialler, (event) => self.emit(event)),
-  )
+  const host = settings.advertise?.host
+  const node = new StandaloneNode(transport, identity, {
+    log,
+    dial,
+    messaging,
+    listens,
+    isInBackground,
+    tls,
+    host,
+    ...environment,
+  })
   await node.start(setup, serve)
   return node
 }
@@ -232,6 +231,7 @@ const portCheck = integer(1, 65_535)
 interface NodeSettings extends EndpointEnvironment {
   readonly log: Logger
   readonly dial: DialOptions
+  readonly messaging: ResolvedMessagingOptions
   readonly listens: boolean
   /** Neither the transport nor the endpoint keeps the process alive. */
   readonly isInBackground: boolean
@@ -240,7 +240,7 @@ interface NodeSettings extends EndpointEnvironment {
   readonly host: string | undefined
 }
 
-class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport {
+class StandaloneNode extends BaseNode<PeerAddress, MessageTransportEvent> implements MessageTransport {
   readonly uid: Uid
   readonly nodeId: string
   readonly #transport: Transport
@@ -248,13 +248,11 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   readonly #eventLog: TransportLog
   readonly [OBSERVED]: ObservedTransport
   #bound: Address | undefined
-  readonly #listeners = new Listeners<MessageTransportEvent>(EVENT_TYPES)
-  readonly #waits: PendingWaits
+  readonly #listeners: Listeners<MessageTransportEvent>
   #closing: Promise<void> | undefined
   readonly #endpoint: MessagingEndpoint
   readonly #messaging: StandaloneMessaging
   readonly #clock: ShellClock
-  readonly #routers: TransportRouters
   readonly #drain: TransportShutdown
   readonly #certificates: NodeCertificates
   readonly #hold: ProcessHold | undefined
@@ -263,10 +261,11 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   constructor(
     transport: Transport,
     identity: TransportIdentity,
-    { log, dial, listens, isInBackground, tls, host, clock, defer, random }: NodeSettings,
-    make: (self: StandaloneNode, dialler: LaneDialler) => LiveEndpoint,
+    { log, dial, messaging, listens, isInBackground, tls, host, clock, defer, random }: NodeSettings,
   ) {
-    super()
+    const listeners = new Listeners<MessageTransportEvent>(EVENT_TYPES, clock)
+    super('MessageTransport', listeners)
+    this.#listeners = listeners
     this.#transport = transport
     this.#log = log
     this.#eventLog = new TransportLog(
@@ -278,24 +277,27 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     this.uid = identity.uid
     this.nodeId = identity.nodeId
     const settings = { dial, listens, hasTls: tls !== undefined, log, random }
-    this.#messaging = new StandaloneMessaging(transport, settings, (dialler) => make(this, dialler))
+    const environment = { clock: isInBackground ? backgroundClock : clock, defer, random }
+    this.#messaging = new StandaloneMessaging(
+      transport,
+      settings,
+      (dialler) => new LiveEndpoint(messaging, environment, dialler, (event) => this.#emit(event)),
+    )
     const { endpoint, notices, routers } = this.#messaging
     this.#endpoint = endpoint
     this.#clock = clock
-    this.#waits = new PendingWaits(clock)
-    this.#routers = routers
     this.#drain = new TransportShutdown({
       clock,
       logger: log,
       endpoint,
       notices,
-      routers: this.#routers,
+      routers,
       close: () => this.close(),
     })
-    this.#routers.onInstanceChanged = this.#eventLog.onInstanceChanged
+    routers.onInstanceChanged = this.#eventLog.onInstanceChanged
     this.#certificates = new NodeCertificates(tls, {
       host,
-      clock: isInBackground ? backgroundClock : clock,
+      clock: environment.clock,
       // Callers may dial another name, and may trust another authority than this transport does.
       publish: (event) => {
         if (event.fault !== 'wrongName' && event.fault !== 'unknownAuthority') warnOfCertificate(log, event)
@@ -304,7 +306,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
       endpoints: () => [endpoint],
       onReplaced: (next) => this[OBSERVED].noteTls(next),
     })
-    const parts = { endpoint, notices, routers: this.#routers, drain: this.#drain, log: this.#eventLog }
+    const parts = { endpoint, notices, routers, drain: this.#drain, log: this.#eventLog }
     this[OBSERVED] = new ObservedTransport(this, {
       ...parts,
       name: identity.cluster,
@@ -317,7 +319,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     const hasOtherWork = () =>
       this.#bound === undefined || this.#closing !== undefined || endpoint.heldCalls.size > 0
     if (isInBackground) this.#hold = new ProcessHold(endpoint, hasOtherWork)
-    this.serve(this.#endpoint.topics, (to) => this.#linkTo(to))
+    this.serve(endpoint.topics, (to) => this.#linkTo(to))
   }
 
   get kind(): TransportKind {
@@ -335,7 +337,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   ): Promise<void> {
     const observed = this[OBSERVED]
     const release = setup === undefined && serve === undefined ? undefined : observed.holdCalls()
-    this.#endpoint.topics.startup.begin(this.#clock)
+    this.topics.startup.begin(this.#clock)
     const starting = this.#transport.start((batch) => {
       for (const event of batch) this.#receive(event)
     })
@@ -353,43 +355,12 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
       await this.close()
       throw error
     }
-    this.#endpoint.topics.startup.begin(this.#clock)
+    this.topics.startup.begin(this.#clock)
     void release(true)
   }
 
-  on(type: string, listener: AnyListener): this
-  on(type: string, listener: AnyListener, options: ListenOptions): Registration
-  on(type: string, listener: AnyListener, options?: ListenOptions): this | Registration {
-    const registration = this.#listeners.on(type, listener, options)
-    return options === undefined ? this : registration
-  }
-
-  once(type: string, options?: WaitOptions): Promise<never>
-  once(type: string, listener: AnyListener): this
-  once(type: string, second: AnyListener | WaitOptions = {}, extra?: unknown): this | Promise<never> {
-    if (typeof second !== 'function') return this.#listeners.next(type, second, this.#waits)
-    refuseOptions(extra)
-    this.#listeners.once(type, second)
-    return this
-  }
-
-  off(type: string, listener: AnyListener): this {
-    this.#listeners.off(type, listener)
-    return this
-  }
-
-  /** Returns only this node's identity, so that logging the transport exposes no secrets. */
-  toJSON(): {
-    readonly nodeId: string
-    readonly uid: Uid
-    readonly address: string
-    readonly kind: TransportKind
-  } {
+  toJSON(): Readonly<Record<string, string>> {
     return { nodeId: this.nodeId, uid: this.uid, address: formatAddress(this.address), kind: this.kind }
-  }
-
-  [inspect.custom](_depth: number, options: InspectOptions): string {
-    return `MessageTransport ${inspect(this.toJSON(), options)}`
   }
 
   quarantine(uid: Uid): void {
@@ -410,7 +381,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
   }
 
   router(targets: RouterTarget, options: TransportRouterOptions = {}): Router {
-    return this.#routers.create(targets, options)
+    return this.#messaging.routers.create(targets, options)
   }
 
   /** It can be passed directly to `process.on`. */
@@ -429,7 +400,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     await this.shutdown()
   }
 
-  emit(event: MessageTransportEvent): void {
+  #emit(event: MessageTransportEvent): void {
     const isReported = event.type === 'deadLetter' && this.#drain.onDeadLetter(event)
     this.#eventLog.note(event, isReported || this.#listeners.has(event.type))
     this.#listeners.emit(event)
@@ -439,7 +410,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     this.#certificates.monitor?.stop()
     await this.#endpoint.close((delayMs, task) => this.#clock.schedule(delayMs, task), flushMs)
     await this.#transport.close()
-    this.#waits.end('closed')
+    this.#listeners.waits.end('closed')
     await this[OBSERVED].end()
   }
 
@@ -448,7 +419,7 @@ class StandaloneNode extends Messenger<PeerAddress> implements MessageTransport 
     if (event === undefined) return
     this.#noteDescriptors(event)
     if (event.type !== 'message' && event.type !== 'laneOpened' && event.type !== 'laneFailed')
-      this.emit(event)
+      this.#emit(event)
   }
 
   /** Logs descriptor exhaustion once, and again only after a connection has succeeded. */

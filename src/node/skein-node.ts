@@ -4,30 +4,26 @@
  * those services.
  */
 
-import type { UniqueAddress } from '../base/address.js'
 import { refuseOptions } from '../base/options/argument.js'
 import { callable, isLoopback, oneOf } from '../base/options/checks.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { contextNeutral } from '../base/platform/async-context.js'
 import { type AtExit, atProcessExit } from '../base/platform/process-exit.js'
-import type { AuthorityFacts } from '../cluster/diagnostics/authority-facts.js'
 import { assignCounters } from '../cluster/diagnostics/counter-sums.js'
-import type { EntityLoad } from '../cluster/diagnostics/entity-load.js'
 import type { ClusterExplanation } from '../cluster/diagnostics/explanation.js'
 import type { Gauges } from '../cluster/diagnostics/os-resources.js'
-import type { Ownership, OwnershipOptions } from '../cluster/diagnostics/ownership.js'
 import { ResourceMonitor } from '../cluster/diagnostics/resource-monitor.js'
-import type { UnitFault } from '../cluster/diagnostics/unit-faults.js'
-import type { WorkWaits } from '../cluster/diagnostics/work-waits.js'
-import type { EntityOperator, StoredName } from '../cluster/entity-operator.js'
+import type { NamingOperator } from '../cluster/entity-operator.js'
 import type { Closed } from '../cluster/events/events.js'
 import type { LastMembersStore } from '../cluster/founding/last-members.js'
 import type { Arbiter } from '../cluster/lease/arbiter.js'
 import type { NodeIdentity } from '../cluster/lifecycle/incarnation.js'
-import type { NodeParts } from '../cluster/lifecycle/supervisor.js'
+import type { NodeParts, ServiceHooks } from '../cluster/lifecycle/supervisor.js'
 import { MemberNode } from '../cluster/member-node.js'
 import type { Membership } from '../cluster/membership.js'
 import type { NodeReference } from '../cluster/messaging/member-lookup.js'
+import type { MemberRuntime } from '../cluster/node-runtime.js'
+import type { Operator } from '../cluster/operator.js'
 import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import { identifyDirectClaims } from '../services/assembly/claimant.js'
 import { createServices, type ServiceDisk, type Services } from '../services/assembly/services.js'
@@ -236,6 +232,7 @@ export interface NodeResources {
 export class SkeinNode extends MemberNode implements Cluster {
   readonly directory: LiveDirectory
   readonly snapshots: SnapshotStore | undefined
+  readonly #runtime: MemberRuntime
   readonly #registry: NodeRegistry
   readonly #sessions: Sessions
   readonly #lazyServices: LazyServices
@@ -246,34 +243,21 @@ export class SkeinNode extends MemberNode implements Cluster {
   readonly #server: NodeResources['server']
   readonly #allClosed: Promise<Closed>
 
-  constructor(
-    {
-      storage,
-      openSnapshots,
-      snapshots,
-      gauges,
-      server,
-      atExit = atProcessExit,
-      arbiter,
-      failoverAfterMs,
-      acceptOlderSnapshots = false,
-      mayForget = false,
-    }: NodeResources,
-    options: ResolvedOptions,
-    identity: NodeIdentity,
-    parts: NodeParts,
-  ) {
+  constructor(resources: NodeResources, options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts) {
     super(options, identity, parts)
+    const { storage, openSnapshots, snapshots, gauges, arbiter, failoverAfterMs } = resources
+    const { atExit = atProcessExit, acceptOlderSnapshots = false, mayForget = false } = resources
     this.#storage = storage
-    this.#server = server
-    const runtime = this.runtime()
+    this.#server = resources.server
+    const runtime = this.attachServices(this.#hooks())
+    this.#runtime = runtime
     const { name: cluster, nodeSecret, downing } = options
     const { messageBytesMax } = options.messaging
     this.#services = createServices(runtime, {
       identity,
       clusterName: cluster,
       downing,
-      detectionMs: () => this.silenceMs(),
+      detectionMs: runtime.silenceMs,
       disk: storage && {
         storage,
         openSnapshots: openSnapshots ?? ((onFault) => diskBackendIn(storage.dataDir, onFault)),
@@ -287,16 +271,16 @@ export class SkeinNode extends MemberNode implements Cluster {
       hasHeartbeatsOnLoop: options.hasHeartbeatsOnLoop,
       messageBytesMax,
     })
-    this.directory = this.#services.directory
+    const { directory, coordination, units, locks } = this.#services
+    this.directory = directory
     this.snapshots = snapshots ?? this.#services.snapshots
     if (snapshots !== undefined) identifyDirectClaims(runtime)
-    const { directory, coordination, units, locks } = this.#services
     this.#waits = new Waits(
       { runtime, directory, coordination, units, locks },
       () => this.#services.diskFault,
     )
-    this.directory.onChange(contextNeutral(() => this.changed()))
-    const disk = { isDurable: storage !== undefined, formerNodeIds: () => this.formerNodeIds() }
+    this.directory.onChange(contextNeutral(() => runtime.changed()))
+    const disk = { isDurable: storage !== undefined, formerNodeIds: () => this.#services.formerNodeIds }
     this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, ...disk })
     const topicOf = (name: string) => this.topics.ofMessages(name)
     this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
@@ -310,6 +294,39 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()
     this.#releaseAtExit(atExit, parts)
+    Object.assign(this.operator, this.#serviceOperator())
+  }
+
+  #hooks(): ServiceHooks {
+    return {
+      formerNodeIds: () => this.#services.formerNodeIds,
+      identityRules: (self) => this.#registry.rules(self),
+      catchUp: (proceed) => this.directory.whenWhole(proceed),
+      fault: () => this.#services.workFault,
+      leaveDelayMs: () => this.#services.leaveDelayMs,
+      stop: () => this.#services.stop(),
+    }
+  }
+
+  #serviceOperator(): Partial<Operator> & NamingOperator {
+    return {
+      authority: () => this.#services.authority.facts(),
+      waits: () => this.#waits.list(),
+      faults: () => this.#waits.faults(),
+      ownership: async (options = {}) => {
+        this.#runtime.throwIfClosed()
+        return this.#services.ownership.query(options)
+      },
+      entities: (name) => {
+        this.#runtime.throwIfClosed()
+        return new LiveEntityOperator(name, this.#lazyServices, this.#services)
+      },
+      entityLoads: () => this.#services.units.loads.list(),
+      storedNames: async () => {
+        this.#runtime.throwIfClosed()
+        return storedNamesOf(this.#services)
+      },
+    }
   }
 
   #releaseAtExit(atExit: AtExit, { clock }: NodeParts): void {
@@ -363,14 +380,14 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   host(name: string, given: object): HostedUnit & UnitCalls {
-    this.refuseIfEnded()
+    this.#runtime.throwIfClosed()
     const { units } = this.#services
     if (hasState(given)) return this.#withCalls(unitWithState(units, 'host', name, given))
     return this.#withCalls(host(units, name, given as HostOptions<unknown>))
   }
 
   singleton(name: string, given: object): HostedUnit & UnitCalls {
-    this.refuseIfEnded()
+    this.#runtime.throwIfClosed()
     const { units } = this.#services
     if (hasState(given)) return this.#withCalls(unitWithState(units, 'singleton', name, given))
     return this.#withCalls(singleton(units, name, given as SingletonDefinition) as HostedUnit)
@@ -387,7 +404,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   sharded(name: string, given?: object): Sharded {
-    this.refuseIfEnded()
+    this.#runtime.throwIfClosed()
     const options = given as ShardedOptions | StatefulShardedOptions<object>
     const { directory, snapshots } = this.#services
     const stored = {
@@ -401,7 +418,7 @@ export class SkeinNode extends MemberNode implements Cluster {
 
   shardedProxy(name: string, options: ShardedProxyOptions = {}): Promise<ShardedProxy> {
     const hostedShards = async () => {
-      this.refuseIfEnded()
+      this.#runtime.throwIfClosed()
       return recordedShardCount(this.directory, name)
     }
     return openProxy(name, options, {
@@ -430,7 +447,7 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   election(name: string, options?: ElectionOptions): Election {
-    this.refuseIfEnded()
+    this.#runtime.throwIfClosed()
     return this.#services.election(name, options)
   }
 
@@ -440,63 +457,9 @@ export class SkeinNode extends MemberNode implements Cluster {
     isTry: boolean,
     task: unknown,
   ): Promise<Lock | undefined> {
-    this.refuseIfEnded()
+    this.#runtime.throwIfClosed()
     this.#waits.watch()
     return this.#services.locks.take(name, options, isTry, task)
-  }
-
-  protected override queryOwnership(options: OwnershipOptions): Promise<Ownership> {
-    return this.#services.ownership.query(options)
-  }
-
-  protected override authorityFacts(): AuthorityFacts | undefined {
-    return this.#services.authority.facts()
-  }
-
-  protected override workFault(): string | undefined {
-    return this.#services.workFault
-  }
-
-  protected override entityOperator(name: string): EntityOperator {
-    this.refuseIfEnded()
-    return new LiveEntityOperator(name, this.#lazyServices, this.#services)
-  }
-
-  protected override async storedNames(): Promise<readonly StoredName[]> {
-    this.refuseIfEnded()
-    return storedNamesOf(this.#services)
-  }
-
-  protected override unitFaults(): readonly UnitFault[] {
-    return this.#waits.faults()
-  }
-
-  protected override entityLoads(): readonly EntityLoad[] {
-    return this.#services.units.loads.list()
-  }
-
-  protected override workWaits(): WorkWaits {
-    return this.#waits.list()
-  }
-
-  protected override identityRules(self: UniqueAddress): ReturnType<NodeRegistry['rules']> {
-    return this.#registry.rules(self)
-  }
-
-  protected override formerNodeIds(): readonly string[] {
-    return this.#services.formerNodeIds
-  }
-
-  protected override catchUp(proceed: () => void): void {
-    this.directory.whenWhole(proceed)
-  }
-
-  protected override stopWork(): void {
-    this.#services.stop()
-  }
-
-  protected override leaveDelayMs(): number {
-    return this.#services.leaveDelayMs
   }
 
   override found(): boolean {
@@ -545,11 +508,11 @@ export class SkeinNode extends MemberNode implements Cluster {
   }
 
   reportStorageFault(fault: StorageFault): void {
-    this.runtime().publish({ type: 'storageFault', ...fault })
+    this.#runtime.publish({ type: 'storageFault', ...fault })
   }
 
   #watchShortages(gauges: Gauges): ResourceMonitor {
-    const { clock, publish } = this.runtime()
+    const { clock, publish } = this.#runtime
     const storage = this.#storage
     const freeBytesMin = STORAGE_LIMITS.reopenBytesMin
     const disk = storage && { path: storage.dataDir, freeBytesMin, fault: () => storage.fault }

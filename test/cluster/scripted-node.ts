@@ -96,8 +96,18 @@ function unscripted(): never {
 export class ScriptedNode extends MemberNode {
   workStopped = 0
 
-  protected override stopWork(): void {
-    this.workStopped += 1
+  constructor(...made: ConstructorParameters<typeof MemberNode>) {
+    super(...made)
+    this.attachServices({
+      formerNodeIds: () => [],
+      identityRules: () => ({}),
+      catchUp: (proceed) => proceed(),
+      fault: () => undefined,
+      leaveDelayMs: () => 0,
+      stop: () => {
+        this.workStopped += 1
+      },
+    })
   }
 }
 

@@ -9,8 +9,3 @@ export function refuseUnknownEvent(type: unknown, known: readonly string[]): voi
   const expectation = near === undefined ? `one of ${known.join(', ')}` : `${near} (no event has this name)`
   throw new InvalidOptionError('type', type, expectation)
 }
-
-/** Like `refuseUnknownEvent`, but allows `error`, to which `once` and `on` of `node:events` subscribe. */
-export function refuseUnknownListener(type: unknown, known: readonly string[]): void {
-  if (type !== 'error') refuseUnknownEvent(type, known)
-}

@@ -47,9 +47,7 @@ export interface HubOwner {
 
 export class EventHub {
   #owner: HubOwner
-  readonly listeners = new Listeners<ShellEvent>(EVENT_TYPES, (error, event) =>
-    this.#onListenerError(error, event),
-  )
+  readonly listeners: Listeners<ShellEvent>
   readonly #streams = new Set<EventStream>()
   /**
    * Iterators opened during a batch. They start after it, so that no event repeats what their snapshot shows.
@@ -64,6 +62,7 @@ export class EventHub {
   readonly #repeats: RepeatSummary
 
   constructor(owner: HubOwner, clock: ShellClock = systemClock) {
+    this.listeners = new Listeners(EVENT_TYPES, clock, (error, event) => this.#onListenerError(error, event))
     this.#repeats = new RepeatSummary(clock, (line, repeats) => this.log(line, { repeats }))
     this.#owner = owner
   }

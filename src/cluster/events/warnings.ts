@@ -1,12 +1,13 @@
 /** Reports the conditions that need an operator through `process.emitWarning`, for nodes without a logger. */
 
-import type { DefaultLogger } from '../../base/options/default-logger.js'
+import { DefaultLogger } from '../../base/options/default-logger.js'
+import type { Logger } from '../../base/options/types.js'
 import type { ShellClock } from '../../base/time/clock.js'
 import type { ClusterState } from '../../membership/model/model.js'
 import { isAnswered } from '../../messaging/answered-failures.js'
 import { warnOfDeadLetter } from '../../messaging/dead-letter-warnings.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
-import { type ExceptionWarnings, handlerText } from '../../messaging/exception-warnings.js'
+import { ExceptionWarnings, handlerText } from '../../messaging/exception-warnings.js'
 import { eventText } from '../text/events.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events.js'
 import { type EventHub, internal } from './hub.js'
@@ -47,13 +48,15 @@ const WARNINGS: { readonly [T in ShellEventType]?: WarningRule<EventOf<T>> } = {
   },
 }
 
+/** Returns the reporter for exceptions that have no event. Does nothing, and returns undefined, with a logger. */
 export function emitWarnings(
-  logger: DefaultLogger,
+  logger: Logger,
   nodeId: string,
   hub: EventHub,
   clock: ShellClock,
   state: () => ClusterState,
-): void {
+): ExceptionWarnings | undefined {
+  if (!(logger instanceof DefaultLogger) || logger.events === 'none') return undefined
   const pending = new Map<ShellEventType, { latest: ShellEvent; readonly timer: { cancel(): void } }>()
   const onEvent = (event: ShellEvent) => {
     const { type } = event
@@ -84,10 +87,11 @@ export function emitWarnings(
   hub.on('closed', () => {
     for (const { timer } of pending.values()) timer.cancel()
   })
+  return warnOfExceptions(hub, new ExceptionWarnings(nodeId))
 }
 
 /** Shows the exceptions of handlers and units, unless the application listens for their events. */
-export function warnOfExceptions(hub: EventHub, warnings: ExceptionWarnings): void {
+function warnOfExceptions(hub: EventHub, warnings: ExceptionWarnings): ExceptionWarnings {
   const onHandler = internal<'handlerFailed'>((event) => {
     const { type, topic, error } = event
     if (isAnswered(event) || hub.isHeard(type)) return
@@ -99,6 +103,7 @@ export function warnOfExceptions(hub: EventHub, warnings: ExceptionWarnings): vo
   })
   hub.on('handlerFailed', onHandler)
   hub.on('unitFailed', onUnit)
+  return warnings
 }
 
 /** All shards and entities of one name, such as `carts#3/anna`, are one source. */

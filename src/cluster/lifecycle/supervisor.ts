@@ -1,19 +1,33 @@
 /**
- * Runs the incarnations of one node, one at a time. When one ends, it starts the next or closes the node, as
- * `node-lifecycle.ts` decides.
+ * Runs the incarnations of one node, one at a time, and holds what outlives them: handlers, watches, routers,
+ * certificates and metadata. When one ends, it starts the next or closes the node, as `node-lifecycle.ts` decides.
  */
+
 import type { Address, Uid, UniqueAddress } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import { needsAction } from '../../base/options/default-logger.js'
 import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import { Deferred } from '../../base/time/deferred.js'
 import { memoized } from '../../membership/model/memoized.js'
-import type { ClusterEvent, ClusterState, DiscoveredNode, Member } from '../../membership/model/model.js'
+import type {
+  ClusterEvent,
+  ClusterState,
+  DiscoveredNode,
+  Member,
+  Metadata,
+} from '../../membership/model/model.js'
+import type { IdentityRules } from '../../membership/model/settings.js'
+import { TopicTable } from '../../messaging/dispatch/topics.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
+import type { ExceptionWarnings } from '../../messaging/exception-warnings.js'
 import type { TlsOptions, Transport } from '../../transport/transport.js'
-import type { DeathWatches } from '../death-watches.js'
+import { DeathWatches } from '../death-watches.js'
 import { CounterSums } from '../diagnostics/counter-sums.js'
+import { HeartbeatRecorder } from '../diagnostics/heartbeat-recorder.js'
+import { NodeCertificates } from '../diagnostics/node-certificates.js'
 import type { Closed, ShellEvent } from '../events/events.js'
+import type { EventHub } from '../events/hub.js'
+import { emitWarnings } from '../events/warnings.js'
 import {
   changesLastMembers,
   type LastMembersStore,
@@ -21,8 +35,12 @@ import {
   underNodeId,
 } from '../founding/last-members.js'
 import type { Membership } from '../membership.js'
+import { outside } from '../messaging/member-lookup.js'
+import { MemberMessaging } from '../messaging/member-messaging.js'
 import { type CallerParts, ServiceRouters } from '../messaging/service-routers.js'
 import type { ResolvedOptions } from '../options/member-options.js'
+import type { MachineFacts } from './driver.js'
+import { GracefulExit } from './graceful-exit.js'
 import {
   type Ending,
   type Holder,
@@ -69,29 +87,42 @@ export type FindSeeds = (
   seeker: Seeker,
 ) => Promise<readonly Address[] | undefined>
 
-/** The parts of a node that outlive its incarnations. */
-export interface SupervisedNode extends Omit<Holder, 'state' | 'isNew' | 'entered' | 'ended'> {
-  readonly watches: DeathWatches
-  /** Calls `proceed` when a new member knows the state of its cluster, unless `stopWork` comes first. */
-  catchUp(proceed: () => void): void
+/** How the services of a member, such as units and locks, take part in its lifecycle. */
+export interface ServiceHooks {
   /** The nodeIds under which this node's disk was used before. */
   formerNodeIds(): readonly string[]
+  /** Called for each incarnation, once its address is known. */
+  identityRules(self: UniqueAddress): IdentityRules
+  /** Calls `proceed` when a new member knows the state of its cluster, unless `stop` comes first. */
+  catchUp(proceed: () => void): void
+  /** Why this node cannot run the units that it declares. */
+  fault(): string | undefined
+  /** How long a leave should wait, so that waiting units can start. */
+  leaveDelayMs(): number
   /** Stops all work that requires membership. */
-  stopWork(): void
-  /** The outcome as users see it, which includes state that a shutdown has left at risk. */
-  outcomeOf(closed: Closed): Closed
-  /** Switches to the next incarnation. */
-  moveTo(next: Incarnation): void
+  stop(): void
 }
 
-export class Supervisor {
-  readonly services: ServiceRouters
+export class Supervisor implements Holder {
+  /** Undefined for a member without services. */
+  hooks: ServiceHooks | undefined
+  /** The latest metadata, which the next incarnation inherits. */
+  metadata: Metadata
+  readonly topics: TopicTable
+  readonly messaging: MemberMessaging
+  /** The routers to servers outside the cluster. */
+  readonly externalRouters: ServiceRouters
+  readonly watches = new DeathWatches((input) => this.#current.submit(input))
+  readonly beats: HeartbeatRecorder
+  readonly certificates: NodeCertificates
+  readonly certificateNote = (address: Address) => this.certificates.monitor?.noteFor(address)
+  /** Undefined with a logger. */
+  readonly exceptions: ExceptionWarnings | undefined
+  readonly exit: GracefulExit
   readonly #options: ResolvedOptions
   readonly #nodeId: string
   readonly #copyOf = stateCopier()
   readonly #parts: NodeParts
-  readonly #node: SupervisedNode
-  readonly #holder: Holder
   readonly #lifecycle: NodeLifecycle
   readonly #closedCounters = new CounterSums()
   /** Ended incarnations whose counters are not yet in `#closedCounters`. */
@@ -101,6 +132,7 @@ export class Supervisor {
   readonly #closed = new Deferred<Closed>()
   #current: Incarnation
   #isFirst = true
+  #isSetUp = false
   /** Resolves when all earlier incarnations have closed and the address is free. */
   #earlierClosed: Promise<unknown> = Promise.resolve()
   #startTimer: { cancel(): void } | undefined
@@ -108,25 +140,54 @@ export class Supervisor {
   #leaveTimer: { cancel(): void } | undefined
   /** The user has closed the node or told it to leave. */
   #isStopRequested = false
-  #ending: Closed | undefined
+  #outcome: Closed | undefined
   #address: Address | undefined
+  /** Later incarnations start with these certificates. */
   #tls: TlsOptions | undefined
 
-  constructor(options: ResolvedOptions, identity: NodeIdentity, parts: NodeParts, node: SupervisedNode) {
+  /** `node` is the object that the application holds. */
+  constructor(
+    options: ResolvedOptions,
+    identity: NodeIdentity,
+    parts: NodeParts,
+    readonly node: Membership,
+    readonly hub: EventHub,
+  ) {
+    const { clock, random } = parts
+    const { logger } = options
+    const state = () => this.sharedState
     this.#options = options
     this.#nodeId = identity.nodeId
     this.#parts = parts
-    this.#node = node
     this.#tls = options.tls
-    this.services = new ServiceRouters(options, parts, node)
+    this.metadata = options.metadata
+    this.topics = new TopicTable(options.messaging.handlers, true, options.messaging)
+    this.beats = new HeartbeatRecorder(parts.transport)
+    this.exceptions = emitWarnings(logger, identity.nodeId, hub, clock, state)
+    this.exit = new GracefulExit(this, clock, logger)
+    this.externalRouters = new ServiceRouters(options, parts, this)
     this.#lifecycle = new NodeLifecycle(options, {
-      clock: parts.clock,
-      random: parts.random,
+      clock,
+      random,
       store: parts.lastMembers,
       state: () => this.#current.state,
     })
-    this.#holder = this.#makeHolder()
-    this.#current = new Incarnation(options, identity, parts, this.#holder)
+    this.#current = new Incarnation(options, identity, parts, this)
+    this.messaging = new MemberMessaging(this.#current.endpoints, identity.uid, state, random, logger)
+    this.certificates = new NodeCertificates(options.tls, {
+      host: options.advertise.host,
+      clock,
+      publish: (event) => hub.publish(event),
+      transport: () => this.#current.transport,
+      endpoints: () => this.endpoints,
+      onReplaced: (tls) => {
+        this.#tls = tls
+        this.externalRouters.setTls(tls)
+      },
+    })
+    hub.on('connectionRejected', (event) => this.certificates.monitor?.noteRejection(event))
+    hub.once('listening', () => this.certificates.monitor?.start())
+    hub.once('closed', () => this.certificates.monitor?.stop())
     // A rejection before `join` awaits it must not count as unhandled.
     this.#admission.promise.catch(() => {})
   }
@@ -136,9 +197,9 @@ export class Supervisor {
     return this.#current
   }
 
-  /** The endpoints of the current incarnation, and the one to services. */
+  /** The endpoints of the current incarnation, and that of `externalRouters`. */
   get endpoints(): readonly MessagingEndpoint[] {
-    return this.#current.endpoints.both.concat(this.services.endpoint ?? [])
+    return this.#current.endpoints.both.concat(this.externalRouters.endpoint ?? [])
   }
 
   /** The state for the application, with this node's own copies of the member lists. */
@@ -152,8 +213,8 @@ export class Supervisor {
   }
 
   /** Undefined until the final incarnation has ended. */
-  get ending(): Closed | undefined {
-    return this.#ending
+  get outcome(): Closed | undefined {
+    return this.#outcome
   }
 
   /** True from up or weakly up until the incarnation ends. */
@@ -204,40 +265,42 @@ export class Supervisor {
   }
 
   /** Ends a node that is not up, without waiting for the members. */
-  retreat(): void {
+  abandonJoin(): void {
     this.#isStopRequested = true
     if (!this.#current.hasEnded) this.#current.retreat({ reason: 'left', detail: 'before it was up' })
   }
 
   /** Whether a connection to this member or instance can be expected to open. */
   isReachable(uid: Uid): boolean {
-    if (this.services.isLinked(uid)) return true
+    if (this.externalRouters.isLinked(uid)) return true
     return this.sharedState.members.some((one) => one.uid === uid && one.reachability !== 'unreachable')
-  }
-
-  /** Later incarnations start with these certificates. */
-  noteTls(tls: TlsOptions): void {
-    this.#tls = tls
-    this.services.setTls(tls)
   }
 
   /** Summed over all incarnations. */
   counters(): Readonly<Record<string, number>> {
     const closing = new CounterSums()
     for (const last of this.#closing) closing.add(last.counters())
-    closing.add(this.services.endpoint?.allCounters() ?? {})
+    closing.add(this.externalRouters.endpoint?.allCounters() ?? {})
     return this.#closedCounters.with(closing.with(this.#current.counters()))
   }
 
-  refuseIfEnded(): void {
-    if (this.#ending !== undefined) throw this.#closedError()
+  throwIfClosed(): void {
+    if (this.#outcome !== undefined) throw this.#closedError()
+  }
+
+  /** Also throws while the node is rejoining, until a cluster has admitted it. */
+  throwUnlessInCluster(): void {
+    this.throwIfClosed()
+    if (!this.#current.isInside) throw outside()
   }
 
   async #restore(store: LastMembersStore): Promise<void> {
     try {
       const stored = await store.read()
       if (this.#parts.isCopy?.(stored) !== true)
-        return this.#lifecycle.memory.restore(underNodeId(stored, this.#nodeId, this.#node.formerNodeIds()))
+        return this.#lifecycle.memory.restore(
+          underNodeId(stored, this.#nodeId, this.hooks?.formerNodeIds() ?? []),
+        )
       needsAction(this.#options.logger, 'SKEIN_COPIED_DISK').warn(
         { nodeId: this.#nodeId },
         'the stored members belong to another node, and this node is its own only seed, so it starts a separate cluster. To join them, list one of them as a seed',
@@ -250,52 +313,62 @@ export class Supervisor {
     }
   }
 
-  #makeHolder(): Holder {
-    const node = this.#node
-    const state = () => this.state
-    const isNew = () => !this.#lifecycle.hasJoined
-    return {
-      hub: node.hub,
-      topics: node.topics,
-      beats: node.beats,
-      certificateNote: node.certificateNote,
-      get state() {
-        return state()
-      },
-      get isNew() {
-        return isNew()
-      },
-      takeSetup: () => node.takeSetup(),
-      factsOf: (self) => ({ ...node.factsOf(self), ...this.#lifecycle.inherited }),
-      findSeeds: (self, seeker) => node.findSeeds(self, seeker),
-      noted: (event) => this.#note(event),
-      finishWork: () => node.finishWork(),
-      entered: () => this.#entered(),
-      ended: (ending) => this.#ended(ending),
-    }
+  // What an incarnation calls. See `Holder`.
+
+  get isNew(): boolean {
+    return !this.#lifecycle.hasJoined
   }
 
-  #note(event: ClusterEvent): void {
-    this.#node.noted(event)
+  takeSetup(): (() => unknown) | undefined {
+    const setup = this.#isSetUp ? undefined : this.#parts.setup
+    this.#isSetUp = true
+    return setup && (() => setup(this.node))
+  }
+
+  factsOf(self: UniqueAddress): MachineFacts {
+    return { ...this.hooks?.identityRules(self), metadata: this.metadata, ...this.#lifecycle.inherited }
+  }
+
+  findSeeds(self: UniqueAddress, seeker: Seeker): ReturnType<FindSeeds> | undefined {
+    return this.#parts.findSeeds?.(
+      this.node,
+      self,
+      (event) => this.hub.publish(event),
+      // An existing member treats `join` as a request to contact those addresses.
+      (seeds, incarnations) => this.#current.submit({ type: 'join', seeds, incarnations }),
+      seeker,
+    )
+  }
+
+  noted(event: ClusterEvent): void {
+    this.messaging.onClusterEvent(event)
+    if (event.type === 'terminated') this.watches.fired(event.node, event.cause)
     if (changesLastMembers(event)) this.#lifecycle.membersChanged(event)
   }
 
-  #entered(): void {
+  finishWork(): Promise<void> {
+    return this.exit.runSequence()
+  }
+
+  entered(): void {
     this.#lifecycle.entered()
-    this.#node.catchUp(() => this.#completeJoin())
+    if (this.hooks === undefined) this.#completeJoin()
+    else this.hooks.catchUp(() => this.#completeJoin())
   }
 
   #completeJoin(): void {
     this.#admission.resolve()
     if (this.#isFirst) return
-    this.#node.hub.publish({ type: 'rejoined', self: this.state.self })
+    this.hub.publish({ type: 'rejoined', self: this.state.self })
     const { members } = this.state
-    for (const node of this.#node.watches.restoreAfterRejoin(members))
-      this.#node.hub.publish({ type: 'terminated', node, cause: 'downed' })
+    for (const node of this.watches.restoreAfterRejoin(members))
+      this.hub.publish({ type: 'terminated', node, cause: 'downed' })
   }
 
-  #ended(ending: Ending): void {
-    this.#node.stopWork()
+  ended(ending: Ending): void {
+    this.exit.cancelSequence()
+    this.messaging.stop()
+    this.hooks?.stop()
     this.#address = this.#current.address ?? this.#address
     const rejoin = this.#lifecycle.ended(ending, !this.#isStopRequested && this.#parts.again !== undefined)
     if (rejoin === undefined) this.#finish(ending)
@@ -310,21 +383,16 @@ export class Supervisor {
     const place = { ...uidConstraints, address: this.#address, tls: this.#tls }
     const { uid, transport } = this.#parts.again!(place)
     const identity = { nodeId: this.#nodeId, uid }
-    const next = new Incarnation(
-      this.#options,
-      identity,
-      { ...this.#parts, transport },
-      this.#holder,
-      this.#address,
-    )
+    const next = new Incarnation(this.#options, identity, { ...this.#parts, transport }, this, this.#address)
     this.#closing.add(last)
     this.#current = next
     this.#isFirst = false
-    this.#node.moveTo(next)
+    this.messaging.moveTo(next.endpoints, uid)
+    this.beats.moveTo(transport)
     const { reason, detail: givenDetail, error } = ending
     const detail = givenDetail === '' && error !== undefined ? attemptText(error) : givenDetail
-    this.#node.hub.publish({ type: 'rejoining', reason, detail, uid, delayMs })
-    this.#node.hub.switchIncarnation(uid, this.state)
+    this.hub.publish({ type: 'rejoining', reason, detail, uid, delayMs })
+    this.hub.switchIncarnation(uid, this.state)
     const ended = last.closed.then(() => {
       this.#closing.delete(last)
       this.#closedCounters.add(last.counters())
@@ -340,12 +408,12 @@ export class Supervisor {
   #finish({ reason, detail: givenDetail, error }: Ending): void {
     const detail =
       reason === 'downed' ? `${givenDetail}; restart it to join as a new incarnation` : givenDetail
-    this.#ending = this.#node.outcomeOf({ reason, detail })
+    this.#outcome = this.exit.outcomeOf({ reason, detail })
     this.#startTimer?.cancel()
     this.#leaveTimer?.cancel()
     // Has no effect if the join has completed.
     this.#admission.reject(error ?? this.#closedError())
-    void this.#close(this.#ending)
+    void this.#close(this.#outcome)
   }
 
   async #close(closed: Closed): Promise<void> {
@@ -353,17 +421,17 @@ export class Supervisor {
     await Promise.all([
       this.#earlierClosed,
       this.#current.closed,
-      this.services.close(),
+      this.externalRouters.close(),
       lastMembers?.settled?.(),
     ])
-    this.#node.hub.publish({ type: 'closed', ...closed })
-    this.#node.hub.end()
-    this.#node.watches.close()
+    this.hub.publish({ type: 'closed', ...closed })
+    this.hub.end()
+    this.watches.close()
     this.#closed.resolve(closed)
   }
 
   #closedError(): SkeinError {
-    const { reason, detail } = this.#ending ?? { reason: 'closed', detail: '' }
+    const { reason, detail } = this.#outcome ?? { reason: 'closed', detail: '' }
     const why = detail === '' ? reason : `${reason}, ${detail}`
     return new SkeinError('ERR_SKEIN_CLOSED', `node ${this.#nodeId} is closed (${why}); nothing changed`)
   }

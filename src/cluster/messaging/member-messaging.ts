@@ -3,6 +3,7 @@
  * `requestAll` and routers, and ends associations with removed members. As a `Reach`, it tells routers and
  * services which members are behind a relay or a stalled connection.
  */
+
 import type { Uid } from '../../base/address.js'
 import { isSkeinError, type SkeinError } from '../../base/errors.js'
 import type { Logger } from '../../base/options/types.js'
@@ -12,6 +13,7 @@ import type { ClusterEvent, ClusterState, Member } from '../../membership/model/
 import { AllMembers } from '../../messaging/broadcast/all-members.js'
 import type { Answers, RequestAllOptions } from '../../messaging/broadcast/answers.js'
 import type { Payload } from '../../messaging/bytes.js'
+import { typeOf } from '../../messaging/codecs/message-type.js'
 import type { MessagingEndpoint } from '../../messaging/endpoint.js'
 import type { Endpoints } from '../../messaging/endpoints.js'
 import { encodeHeaders } from '../../messaging/headers.js'
@@ -165,8 +167,12 @@ export class MemberMessaging implements Reach {
   }
 
   /** Validates the message first, so that an invalid one is sent to no member. */
-  sendToAll(topic: string, payload: Payload, options: SendToAllOptions): number {
-    const bytes = this.#endpoint.checkMessage(topic, payload)
+  sendToAll(topic: AnyTopic, value: unknown, options: SendToAllOptions): number {
+    if (typeof topic !== 'string') {
+      const type = typeOf(topic)
+      return this.sendToAll(type.topic, type.input.encode(value), options)
+    }
+    const bytes = this.#endpoint.checkMessage(topic, value as Payload)
     encodeHeaders(options.headers)
     const sendOptions = options.headers && { headers: options.headers }
     const turn = holdingTurn()

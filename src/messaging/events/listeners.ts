@@ -1,10 +1,12 @@
 /** The event listeners of a member, a client or a transport. A listener that throws does not stop the others. */
+
 import { callable } from '../../base/options/checks.js'
-import { refuseUnknownEvent, refuseUnknownListener } from '../../base/options/spelling.js'
+import { refuseUnknownEvent } from '../../base/options/spelling.js'
 import { inCleanContext } from '../../base/platform/async-context.js'
+import type { ShellClock } from '../../base/time/clock.js'
 import { throwLater } from '../../base/time/unfaked.js'
 import { type ListenOptions, type Registration, registered, signalOf } from '../registration.js'
-import type { PendingWaits, WaitOptions } from './pending-waits.js'
+import { PendingWaits, type WaitOptions } from './pending-waits.js'
 
 export type AnyListener = (event: never) => void
 
@@ -16,12 +18,19 @@ interface Entry {
 export class Listeners<Event extends { readonly type: string }> {
   /** One function may have several entries. */
   readonly #entries = new Map<string, Set<Entry>>()
+  /** The node's last event, once it has occurred. A later wait for its type resolves at once. */
+  last: Event | undefined
+  /** The promises of `next`. The node ends them when it closes. */
+  readonly waits: PendingWaits
 
   /** By default, the error of a listener becomes an uncaught exception. */
   constructor(
     private readonly types: readonly string[],
+    clock: ShellClock,
     private readonly onError: (error: unknown, event: Event) => void = (error) => throwLater(error),
-  ) {}
+  ) {
+    this.waits = new PendingWaits(clock)
+  }
 
   on(type: string, listener: AnyListener, options?: ListenOptions): Registration {
     return this.#add(type, { listener, isOnce: false }, options)
@@ -32,9 +41,12 @@ export class Listeners<Event extends { readonly type: string }> {
   }
 
   /** Resolves with the next event of this type. */
-  async next(type: string, options: WaitOptions, waits: PendingWaits): Promise<never> {
+  async next(type: string, options: WaitOptions): Promise<never> {
     refuseUnknownEvent(type, this.types)
-    return waits.wait(`the event ${type}`, options, (resolve) => this.once(type, resolve))
+    return this.waits.wait(`the event ${type}`, options, (resolve) => {
+      if (this.last?.type === type) resolve(this.last as never)
+      return this.once(type, resolve)
+    })
   }
 
   /** Removes the latest entry of the listener, as `node:events` does. */
@@ -76,7 +88,8 @@ export class Listeners<Event extends { readonly type: string }> {
   }
 
   #check(type: string, listener: AnyListener): void {
-    refuseUnknownListener(type, this.types)
+    // `once` and `on` of `node:events` subscribe to `error`.
+    if (type !== 'error') refuseUnknownEvent(type, this.types)
     callable()(listener, 'listener')
   }
 }

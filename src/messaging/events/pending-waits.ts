@@ -18,14 +18,12 @@ export interface WaitOptions {
 type Subscribe<T> = (resolve: (value: T) => void, reject: (error: unknown) => void) => () => void
 
 export class PendingWaits {
+  /** Continues the message of a timeout. */
+  describe = () => ''
   readonly #endHandlers = new Set<() => void>()
   #endReason: string | undefined
 
-  /** `describe` continues the message of a timeout. */
-  constructor(
-    private readonly clock: ShellClock,
-    private readonly describe: () => string = () => '',
-  ) {}
+  constructor(private readonly clock: ShellClock) {}
 
   /** Rejects all current and later waits. */
   end(reason: string): void {
@@ -39,17 +37,24 @@ export class PendingWaits {
     const signal = reader.optional('signal', abortSignal, undefined)
     const cleanups: (() => void)[] = []
     const waited = new Promise<T>((resolve, reject) => {
-      const onAbort = () => reject(abortError(what, signal?.reason))
+      const onAbort = () => {
+        const message = `the wait for ${what} was aborted by its signal; the node is still running`
+        reject(new SkeinError('ERR_SKEIN_ABORTED', message, { cause: signal?.reason }))
+      }
+      const onTimeout = () => {
+        const message = `${what} did not occur within ${timeoutMs} ms. The node is still running${this.describe()}`
+        reject(new SkeinError('ERR_SKEIN_TIMEOUT', message, { retryable: true }))
+      }
+      const onEnd = () => {
+        const message = `this node has ended (${this.#endReason}) before ${what} occurred`
+        reject(new SkeinError('ERR_SKEIN_CLOSED', message))
+      }
       if (signal?.aborted === true) return onAbort()
       cleanups.push(subscribe(resolve, reject))
-      const onEnd = () => reject(closedError(what, this.#endReason!))
       if (this.#endReason !== undefined) return onEnd()
       this.#endHandlers.add(onEnd)
       whenAborted(signal, onAbort)
-      const timer =
-        timeoutMs === undefined
-          ? undefined
-          : this.clock.schedule(timeoutMs, () => reject(timeoutError(what, timeoutMs, this.describe())))
+      const timer = timeoutMs === undefined ? undefined : this.clock.schedule(timeoutMs, onTimeout)
       cleanups.push(() => {
         this.#endHandlers.delete(onEnd)
         forgetAbort(signal, onAbort)
@@ -60,18 +65,4 @@ export class PendingWaits {
       for (const cleanup of cleanups) cleanup()
     })
   }
-}
-
-function timeoutError(what: string, timeoutMs: number, more: string): SkeinError {
-  const message = `${what} did not occur within ${timeoutMs} ms. The node is still running${more}`
-  return new SkeinError('ERR_SKEIN_TIMEOUT', message, { retryable: true })
-}
-
-function abortError(what: string, cause: unknown): SkeinError {
-  const message = `the wait for ${what} was aborted by its signal; the node is still running`
-  return new SkeinError('ERR_SKEIN_ABORTED', message, { cause })
-}
-
-function closedError(what: string, reason: string): SkeinError {
-  return new SkeinError('ERR_SKEIN_CLOSED', `this node has ended (${reason}) before ${what} occurred`)
 }

@@ -24,7 +24,8 @@ import { readAdmission } from '../../transport/network-options.js'
 import { refuseOpenListener } from '../../transport/open-listener.js'
 import { type CreateTransportOptions, planTransport } from '../create-transport.js'
 import { CLIENT_LIMITS } from './limits.js'
-import { type ClientEnvironment, LiveClient } from './live-client.js'
+import { LiveClient } from './live-client.js'
+import type { ClientEnvironment } from './member-connections.js'
 
 export interface ConnectOptions
   extends Omit<CreateTransportOptions, 'name' | 'listen' | 'heartbeat' | 'setup' | 'management'> {
@@ -95,8 +96,11 @@ export async function connectWithEnvironment(
   const plan = planTransport({ ...rest, dial, ...addresses }, true, environment.nextUid)
   if (typeof options.transport !== 'function') await refuseOpenListener(plan.settings)
   const transport = (plan.create ?? createNetTransport)(plan.settings)
-  const client = new LiveClient({ ...plan, transport, identity: plan.settings.identity }, contacts, {
+  const client = new LiveClient({
+    ...plan,
     ...environment,
+    transport,
+    contacts,
     zone,
     host: addresses.advertise.host,
     tls: readAdmission(reader).tls,

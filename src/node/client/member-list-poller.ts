@@ -14,7 +14,7 @@ import type { Sender } from '../../messaging/messaging.js'
 import { decode } from '../../wire/json.js'
 import { CLIENT_LIMITS as LIMITS } from './limits.js'
 
-export interface FollowerPorts {
+export interface PollerPorts {
   readonly clock: ShellClock
   random(): number
   request(to: Sender, topic: string, version: string, options: { timeoutMs: number }): Promise<Uint8Array>
@@ -26,7 +26,7 @@ export interface FollowerPorts {
   changed(): void
 }
 
-export class Follower {
+export class MemberListPoller {
   view: View = { version: '', isDoubtful: true, members: [] }
   contact: Sender | undefined
   /** Why the most recent failed poll failed. */
@@ -40,7 +40,7 @@ export class Follower {
   /** True from `refresh` until a member responds. The first member to respond becomes the contact. */
   private isStale = false
 
-  constructor(private readonly ports: FollowerPorts) {}
+  constructor(private readonly ports: PollerPorts) {}
 
   /** Polls random members until one qualifies as the contact. */
   search(): void {

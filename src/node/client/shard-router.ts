@@ -12,6 +12,11 @@ import type { ClusterClient } from '../../operate/client/client.js'
 import type { DirectoryRecord } from '../../services/directory/directory.js'
 import type { Hindrance } from '../../services/units/delivery/errors.js'
 import { type ProxyRuntime, UnitMessages } from '../../services/units/delivery/unit-proxy.js'
+import {
+  openProxy,
+  type ShardedProxy,
+  type ShardedProxyOptions,
+} from '../../services/units/sharding/proxy.js'
 import { recordedShardCount } from '../../services/units/sharding/shard-count.js'
 import { LOCATIONS_TOPIC, readShardLocations } from '../../services/units/sharding/shard-locations.js'
 import { CLIENT_LIMITS } from './limits.js'
@@ -52,6 +57,20 @@ export class ShardRouter {
   onChange(listener: (record: DirectoryRecord) => void): () => void {
     this.#onRecord = listener
     return () => {}
+  }
+
+  /** True while messages wait for the location of their shard. */
+  get hasWaiting(): boolean {
+    return this.post.hasWaiting
+  }
+
+  openProxy(options: ShardedProxyOptions, throwIfClosed: () => void): Promise<ShardedProxy> {
+    const { name, post, clock, hindrance } = this
+    const hostedShards = () => {
+      throwIfClosed()
+      return this.hostedShards()
+    }
+    return openProxy(name, options, { post, clock, hostedShards, hindrance })
   }
 
   async hostedShards(): Promise<number | undefined> {
