@@ -8,9 +8,24 @@ import { expect, test } from 'vitest'
 import { ROOT } from './tree.js'
 
 /** The lines of code in `src` and `native` of the previous release. Each release lowers this to its own size. */
-const RELEASED_LINES = 0
+const RELEASED_LINES = 164_948
 
 const BUDGETS: Readonly<Record<string, number>> = {
+  'src/base': 1_990,
+  'src/membership': 15_420,
+  'src/wire': 5_070,
+  'src/transport': 12_430,
+  'src/discovery': 2_140,
+  'src/messaging': 21_660,
+  'src/cluster': 7_860,
+  'src/services': 33_920,
+  'src/operate': 8_030,
+  'src/node': 4_400,
+  'src/integrations': 3_150,
+  'src/cli': 4_150,
+  'src/lab': 30_320,
+  'src/main.ts': 20,
+  native: 12_890,
 }
 
 const CODE = /\.(ts|mjs|js|cc|h|fbs)$/
