@@ -49,3 +49,16 @@ it('keeps no queue for a slow watcher, which learns of the gap and continues', a
   hubOf().publish({ type: 'closed', reason: 'left', detail: '' })
   expect((await items.next()).value).toMatchObject({ closed: { reason: 'left' } })
 })
+
+it('lets a watcher read its backlog and the close reason after the socket has closed', async () => {
+  const limits = { backlogBytesMax: 8_000_000, lingerMs: 60_000 }
+  const { client, close } = await controls.open({ state: aState([self]), self }, limits)
+  const items = follow(client)
+  await items.next()
+  hubOf().publish({ type: 'broadcast', from: self, name: 'large', bytes: new Uint8Array(700_000) })
+  hubOf().publish({ type: 'closed', reason: 'left', detail: '' })
+  close()
+  let reason: string | undefined
+  for await (const { closed } of items) reason = closed?.reason
+  expect(reason).toBe('left')
+})

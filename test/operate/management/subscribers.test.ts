@@ -131,6 +131,7 @@ describe('on node:http', () => {
       stream.cork()
       subscriber.beat()
       expect(subscriber.backlogBytes()).toBe(3)
+      stream.uncork()
       subscriber.end(1013, 'slow')
       expect(String(stream.read(stream.readableLength))).toBe(
         ':\n\nevent: end\ndata: {"code":1013,"reason":"slow"}\n\n',

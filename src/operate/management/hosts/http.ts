@@ -427,10 +427,10 @@ export class StreamSubscriber implements WritableSubscriber {
     this.#response.write(asStream(snapshot))
   }
 
-  write(bytes: Buffer): void {
+  write(bytes: Buffer | string, onSent?: () => void): void {
     // Node.js would send in the next tick, but the application may exit as soon as it gets `closed`.
     this.#response.cork()
-    this.#response.write(bytes)
+    this.#response.write(bytes, onSent)
     this.#response.uncork()
   }
 
@@ -443,7 +443,8 @@ export class StreamSubscriber implements WritableSubscriber {
   }
 
   end(code: number, reason: string): void {
-    this.#response.end(endOfStream(code, reason))
+    // A server that closes destroys the connection of an ended response at once, with its backlog.
+    this.write(endOfStream(code, reason), () => this.#response.end())
     endSoon(this.#response, this.#farewellMs)
   }
 }
