@@ -112,7 +112,7 @@ class EventStream {
   /** Subscribes again if the node has dropped this reader for being slow, so the node keeps no queue. */
   async #receive(client: AgentClient): Promise<void> {
     try {
-      for (let isWanted = true; isWanted; ) {
+      for (let isWanted = true; isWanted && !this.#stop.signal.aborted; ) {
         isWanted = false
         for await (const item of client.events(this.#stop.signal)) {
           if (item['type'] === undefined) isWanted = item['code'] === TOO_SLOW
