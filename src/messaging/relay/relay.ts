@@ -79,7 +79,7 @@ export class Relay {
     return this.pendingProbes.has(link) ? 1 : 0
   }
 
-  /** Asks `via` whether it reaches `to`. A release without relay support counts as `no`. */
+  /** Asks `via` whether it reaches `to`. A failed request counts as `no`. */
   async ask(via: Member, to: Uid): Promise<ReachResult> {
     const { plane } = this.endpoint
     try {

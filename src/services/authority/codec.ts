@@ -176,7 +176,7 @@ export interface IndexRequest {
   readonly digest?: string | undefined
   readonly after?: string | undefined
   readonly entries?: readonly IndexEntry[] | undefined
-  /** The reader understands `isUnstored`. */
+  /** Set in the first request of a read, to which the voter may reply `isUnstored`. */
   readonly acceptsUnstored?: boolean | undefined
 }
 

@@ -64,7 +64,7 @@ export function lastFence(fence: number): number {
 
 /**
  * Returns `given`, or a token above `known` if that is not lower. `known` can be higher if it comes from an
- * earlier cluster, or if the coordinator runs a release without assignment numbers.
+ * earlier cluster.
  */
 export function firstFence(given: number, known: number): number {
   return given > known ? given : lastFence(known) + 1

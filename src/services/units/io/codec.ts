@@ -28,9 +28,6 @@ const offer = json.object<Offer>({
   stateVersion: json.optional(json.count),
 })
 
-const unlessEmpty = (list: unknown) =>
-  Array.isArray(list) && list.length === 0 ? undefined : (list ?? undefined)
-
 const MESSAGE = json.variants<AllocationMessage>({
   ask: { term: TERM },
   stale: { term: TERM },
@@ -47,7 +44,7 @@ const MESSAGE = json.variants<AllocationMessage>({
     report: json.count,
     units: json.list(name, unitsMax),
     assignmentNumbers: json.keyed('gifts', perUnit),
-    fences: json.normalized(json.optional(perUnit), unlessEmpty),
+    fences: json.optional(perUnit),
     mismatched: json.keyed('unlike', json.list(name, offersMax)),
   },
 })
