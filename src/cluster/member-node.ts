@@ -87,8 +87,8 @@ export class MemberNode extends NodeEvents implements Membership {
     this.#supervisor = supervisor
     this.#health = new HealthWatch(hub, () => this.#incarnation.machine.stayingVoters?.())
     this.operator = createOperator(supervisor, options, parts.clock)
-    // The inherited calls find their connection here. skein's own traffic has separate connections.
-    this.serve(
+    // The inherited calls find their connection here: first for the application's topics, then for the library's own.
+    this.setLinkLookup(
       supervisor.topics,
       (to) => {
         supervisor.throwIfClosed()
@@ -146,8 +146,9 @@ export class MemberNode extends NodeEvents implements Membership {
    * closes nothing. It can be passed directly to `process.on`, which calls it with the name of a signal.
    */
   readonly leave = async (first?: NodeReference | LeaveOptions, second: LeaveOptions = {}): Promise<void> => {
+    // A name such as 'SIGTERM' means this node, unless a member has that nodeId.
     if (isEventArgument(first) && !this.members.some(({ nodeId }) => nodeId === first)) return this.leave()
-    // A falsy value may stand for a member that was not found, so it must not make this node leave.
+    // `null`, `false` or 0 may stand for a member that was not found, so it must not make this node leave.
     if (first === null || !['undefined', 'string', 'object'].includes(typeof first))
       throw notOptions(first, ['timeoutMs'], AWAIT_IT)
     const hasNodeArgument =

@@ -53,7 +53,7 @@ export abstract class Messenger<To> implements Messaging<To> {
    * Must be called once, before any other method. `resolve` looks up a recipient and throws if it is unknown.
    * `resolveSystem` does the same for skein's own topics.
    */
-  protected serve(
+  protected setLinkLookup(
     topics: TopicTable,
     resolve: (to: To) => PeerLink,
     resolveSystem: (to: To, isStream: boolean) => PeerLink = resolve,

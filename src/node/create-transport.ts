@@ -319,7 +319,7 @@ class StandaloneNode extends BaseNode<PeerAddress, MessageTransportEvent> implem
     const hasOtherWork = () =>
       this.#bound === undefined || this.#closing !== undefined || endpoint.heldCalls.size > 0
     if (isInBackground) this.#hold = new ProcessHold(endpoint, hasOtherWork)
-    this.serve(endpoint.topics, (to) => this.#linkTo(to))
+    this.setLinkLookup(endpoint.topics, (to) => this.#linkTo(to))
   }
 
   get kind(): TransportKind {

@@ -1,6 +1,6 @@
 /**
- * Everything that exists only so that this release can run beside nodes of 0.9.0, while a cluster is upgraded one
- * node at a time. The next release replaces it with what 0.10.0 needs.
+ * Everything that exists only so that a node can run beside nodes of the previous release, 0.9.0, while a cluster is
+ * upgraded one node at a time. Each release rewrites this file for its own predecessor.
  */
 import { DataFlag } from './generated/data-flag.js'
 
@@ -17,8 +17,8 @@ export const RESUME_FLAGS =
   DataFlag.lateAcks
 
 /**
- * Every member responds to requests on this topic, with no content. Before a join, a node of 0.9.0 may check that its
- * peer has the same kind of configuration. It ends that check with such a request, and skips the check if it fails.
+ * Every member responds to requests on this topic, with no content. Before a join, a node of 0.9.0 sends such a request
+ * to check its peer's configuration. Without a response, it would admit a peer that does not fit. 0.9.0 chose the name.
  */
 export const JOIN_CHECK_TOPIC = 'skein:snapshots:reads-changes'
 

@@ -14,7 +14,7 @@ import type { TopicTable } from '../../messaging/dispatch/topics.js'
 import type { Endpoints } from '../../messaging/endpoints.js'
 import { nodeText } from '../../messaging/log/event-text.js'
 
-/** A node handles the first topic if it has no arbiter, and the second if it has one. */
+/** A node handles `quorum` if its members vote, and `arbiter` if it has an arbiter. */
 export const AUTHORITY_TOPICS = { quorum: 'skein:authority', arbiter: 'skein:authority:arbiter' } as const
 
 export const ARBITER_STEP =
@@ -70,7 +70,7 @@ export class ArbiterCheck {
     const pass = () => this.node.submit(input)
     // The peer asks to join the cluster of this node.
     if (input.message.type === 'join') return this.#hold(peer, pass, () => this.send(peer.uid, REFUSAL))
-    // The peer offers its cluster. Safety: a member might leave its own for one that it cannot join.
+    // The peer offers its cluster. Safety: this node might leave its own cluster for one that it cannot join.
     if (input.message.type === 'initJoinAck' && this.node.isInside) return this.#hold(peer, pass, () => {})
     return false
   }
@@ -83,7 +83,7 @@ export class ArbiterCheck {
     return this.#hold(peer, pass, () => this.#failJoin(peer))
   }
 
-  /** Safety: a node that only ignored that member could found a second cluster. */
+  /** Closes a joining node. Safety: if it only ignored that member, it could form a second cluster. */
   #failJoin(member: UniqueAddress): void {
     const { identity, isInside } = this.node
     const text = `node ${identity.nodeId} cannot join through ${nodeText(member)}: only one of the two has an arbiter. ${ARBITER_STEP}. This node is closed`
@@ -119,7 +119,7 @@ export class ArbiterCheck {
     const { plane } = this.node.endpoints.forSystem(peer)
     const client = plane.ensureIfRoom(peer.uid, peer.address, peer.nodeId)?.client
     if (client === undefined) return undefined
-    // A node that has just started keeps a request without a handler waiting, so the other request is cancelled.
+    // A peer that has just started waits for a missing handler. So the first response cancels the other request.
     const done = new AbortController()
     const requests = Object.values(AUTHORITY_TOPICS).map(async (topic) => {
       await client.request(topic, '', { timeoutMs: PROBE_TIMEOUT_MS, signal: done.signal })

@@ -134,8 +134,8 @@ export class LiveClient extends BaseNode<NodeReference, ClientEvent> implements 
     })
     const state = () => ({ members: this.members, quarantined: [] })
     this.#scatterGather = new AllMembers({ endpoint, state, linkTo }, false)
-    // The inherited `send`, `request` and `stream` find their connection here. skein's own traffic has separate ones.
-    this.serve(
+    // The inherited `send`, `request` and `stream` find their connection here. The second lookup is for the library's own topics.
+    this.setLinkLookup(
       endpoint.topics,
       (to) => linkTo(findMember(this.members, to)),
       (to, isStream) => {
@@ -267,7 +267,10 @@ export class LiveClient extends BaseNode<NodeReference, ClientEvent> implements 
 
   // Calls
 
-  /** Every request to a named member passes through this method. The override adds the retry after a pause. */
+  /**
+   * Every request to a named member passes through this method. The override adds the retry after a pause.
+   * Metrics are recorded around the method, so both attempts count as one call.
+   */
   override [UNMEASURED]<Out>(
     to: NodeReference,
     topic: AnyTopic,

@@ -272,7 +272,7 @@ describe('a Peer handle', () => {
   class Named extends Messenger<EndpointNode> {
     constructor() {
       super()
-      this.serve(a.endpoint.topics, a.to)
+      this.setLinkLookup(a.endpoint.topics, a.to)
     }
   }
 

@@ -48,7 +48,7 @@ export async function withStraightPath<T>(isOn: boolean, body: (passes: Passes) 
 export class TestMessenger<To> extends Messenger<To> {
   constructor(topics: TopicTable, resolve: (to: To) => PeerLink) {
     super()
-    this.serve(topics, resolve)
+    this.setLinkLookup(topics, resolve)
   }
 }
 

@@ -9,9 +9,9 @@
  *    when to send, resend or fail it. This file gives it inputs, and performs its effects.
  * 3. *Settled*: it has a response or an error, and is in neither collection.
  *
- * The buffer keeps the messages of each recipient in order. So it adopts all direct messages as soon as one message
- * must wait or be resent, or an owner may have changed. It resends a message that may have been handled only if that
- * message is idempotent.
+ * The buffer keeps the messages of each *recipient*, a singleton or one entity, in order. So it adopts all direct
+ * messages as soon as one message must wait or be resent, or an owner may have changed. It resends a message that may
+ * have been handled only if that message is idempotent.
  */
 
 import { AsyncResource } from 'node:async_hooks'
