@@ -6,6 +6,7 @@ import { fileURLToPath } from 'node:url'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { formatAddress } from '../../src/base/address.js'
 import { type JoinOptions, joinCluster } from '../../src/node/index.js'
+import { Lane } from '../../src/transport/data/lane.js'
 import { silent } from '../../src/transport/network-options.js'
 import { NATIVE_MISSING } from '../cluster/support.js'
 import { WAIT_MS, waitFor } from '../support/wait.js'
@@ -111,6 +112,16 @@ describe.skipIf(NATIVE_MISSING)('a process on the addon', { timeout: 3 * WAIT_MS
   test('that survives its exit event closes its node, and announces nothing', async () => {
     const run = await deploy({}, { how: 'survive' })
     expect([await run.code, run.lines]).toEqual([7, ['ready', 'abort false', 'closed']])
+    await run.staysHeld()
+  })
+
+  test('that survives its exit event does not resend the announcement on a new socket', async () => {
+    const adopt = vi.spyOn(Lane.prototype, 'adopt')
+    onTestFinished(() => adopt.mockRestore())
+    const run = await deploy({}, { how: 'survive' })
+    await waitFor(() => run.lines.includes('abort false'))
+    for (const lane of [...adopt.mock.contexts] as Lane<unknown>[]) lane.onEnd('reset')
+    expect(await run.code).toBe(7)
     await run.staysHeld()
   })
 })

@@ -201,7 +201,7 @@ export class MemberMessaging implements Reach {
       const lane = plane.get(member.uid)?.ordinary
       if (member.uid === this.#self || lane?.isOpen !== true) continue
       try {
-        if (lane.socket?.holdUntilExit?.()) plane.get(member.uid)?.client.send(topic, bytes)
+        if (lane.holdUntilExit()) plane.get(member.uid)?.client.send(topic, bytes)
       } catch (error) {
         if (!isSkeinError(error)) throw error
       }

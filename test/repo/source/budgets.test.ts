@@ -14,7 +14,7 @@ const BUDGETS: Readonly<Record<string, number>> = {
   'src/base': 1_990,
   'src/membership': 15_420,
   'src/wire': 5_070,
-  'src/transport': 12_430,
+  'src/transport': 12_434,
   'src/discovery': 2_140,
   'src/messaging': 21_660,
   'src/cluster': 7_860,
