@@ -65,6 +65,23 @@ it.each([300, 400, 450])('no lane is relayed if every packet takes %i ms', async
   expect(test.nodes.map((node) => countOf(node, 'lanesRelayed'))).toEqual([0, 0, 0, 0, 0])
 })
 
+it.each([true, false])('a failed link is blamed on a lagging event loop first; relay: %s', async (relay) => {
+  const { a, b, lines } = await start(3, { messaging: { relay } })
+  await test.advanceUntil(a.request(b.self, 'work', 'before'))
+  test.cut(a, b)
+  for (let i = 0; i < 20; i += 1) {
+    test.network.blockLoop(a.self.address)
+    await test.advance(450)
+    test.network.unblockLoop(a.self.address)
+    a.request(b.self, 'work', `${i}`).catch(() => {})
+    await test.advance(550)
+  }
+  const problem = relay ? 'and this node do not reach each other' : 'responds to other members but not'
+  expect(lines.filter((line) => new RegExp(`node-0 at \\S+ ${problem}`).test(line))).toEqual([
+    expect.stringMatching(/^the event loop of this node lags, .* Check the CPU first/),
+  ])
+})
+
 describe('a router', () => {
   it.each(STRATEGIES)('%s loses and duplicates no request, and recovers', async (strategy) => {
     const { a, b, load, by, isOnce, failures } = await start(5)
@@ -153,6 +170,7 @@ describe('a relay', () => {
     const outcomes = await load(6000, ask)
     expect([errorsOf(outcomes), outcomes.includes(b.self.nodeId), isOnce()]).toEqual([[], true, true])
     expect(lines.join('\n')).toMatch(/node-0 at \S+ and this node do not reach each other, though node-[12]/)
+    expect(lines.join('\n')).not.toContain('lags')
     test.heal()
     await test.advanceUntil(() => lines.some((line) => /node-0 at \S+ is reached directly again/.test(line)))
   })
