@@ -307,8 +307,9 @@ function isOutdated(observer: number, status: BadStatus, index: SuspicionIndex):
 /**
  * Whether the observer's vote on the subject counts.
  *
- * Without a row, it counts if the observer is credible and has watched the subject long enough. With a row,
- * it counts unless the observer is stalled. An `unreachable` row is also ignored if:
+ * Without a row, it counts if the observer is up, is credible and has watched the subject long enough. So a joiner
+ * does not outvote the verdict that made it weakly up (J1). With a row, it counts unless the observer is stalled.
+ * An `unreachable` row is also ignored if:
  * - the observer has only just become reachable again, so the row may be stale;
  * - the observer suspects this node too, so the fault is probably in its own inbound traffic;
  * - the two suspect each other, and the subject is confirmed or may still answer: that is a bad link.
@@ -320,7 +321,7 @@ function voteCounts(
   index: SuspicionIndex,
   mayAnswer: (slot: number) => boolean,
 ): boolean {
-  if (suspicion === undefined) return index.vouchesFor(observer, subject)
+  if (suspicion === undefined) return index.isUp(observer) && index.vouchesFor(observer, subject)
   if (isOutdated(observer, suspicion, index)) return false
   if (suspicion === 'unreachable' && index.suspectsSelf(observer)) return false
   const isMutual = suspicion === 'unreachable' && index.reportsUnreachable(subject, observer)

@@ -4,7 +4,8 @@
  *
  * If several members are suspected, new verdicts are held until all other members have answered the roll
  * call, or it times out. A verdict on a member that has just recovered is held too, because stale suspicions
- * can briefly return while a partition heals.
+ * can briefly return while a partition heals. A joining node holds nothing back: its join resolves at once beside
+ * an unreachable member (J1), and its first calls must not go there.
  *
  * Leader selection, convergence and downing use the verdicts without this delay. The hold is therefore
  * limited to the start of the strategy's `stableAfterMs`.
@@ -27,6 +28,8 @@ export class PartitionBatching {
   private readonly rollCall: RollCall
   private published: PublishedStatus = new Map()
   private heldSinceMs: number | undefined
+  /** Whether this node had yet to become weakly up or up at the last evaluation. */
+  private wasJoining = true
   /** The number of unpublished verdicts, and when it last grew. */
   private pendingCount = 0
   private pendingSinceMs = 0
@@ -54,6 +57,9 @@ export class PartitionBatching {
   /** Returns the reachability to publish now; the same map until it changes. */
   evaluate(): PublishedStatus {
     const { status } = this.context.verdicts
+    const { selfEntry } = this.context
+    const isJoining = this.wasJoining && selfEntry?.upNumber === 0
+    this.wasJoining = selfEntry === undefined || selfEntry.status === 'joining'
     if (this.context.isLarge) this.suspects()
     if (status === this.published) return status
     const isPending = (uid: Uid): boolean =>
@@ -67,6 +73,7 @@ export class PartitionBatching {
       ? this.lastGrewMs() + this.windowMs()
       : this.pendingSinceMs + this.probeWaitMs()
     if (
+      isJoining ||
       this.heldSinceMs === undefined ||
       this.isComplete(pending, this.heldSinceMs) ||
       this.hasTimedOut(this.heldSinceMs)

@@ -82,6 +82,7 @@ export class RollCall {
   /** Members that answered late since the last evaluation. */
   private readonly answeredLate: Uid[] = []
   private memberSinceMs: number | undefined
+  private callAtAdmission = 0
   private trackedVersion = -1
   private notedCall = 0
   private trackedCall = 0
@@ -159,6 +160,8 @@ export class RollCall {
   /** Opens the roll calls that are due, answers the newest one, and tracks which members owe an answer. */
   evaluate(): void {
     const { state, nowMs } = this.context
+    if (this.memberSinceMs === undefined && this.context.selfEntry?.upNumber === 0)
+      this.callAtAdmission = state.newest.rollCall
     this.memberSinceMs ??= nowMs
     this.noteCallIfLarge()
     this.noteLateMembers()
@@ -365,11 +368,12 @@ export class RollCall {
 
   /**
    * Whether the member owes only a roll call that has just arrived. Without this grace period, each roll call
-   * would briefly make it look silent.
+   * would briefly make it look silent. A roll call that came with this node's admission is not new.
    */
   isAnswering(uid: Uid): boolean {
     const answer = this.pending.get(uid)
-    return answer !== undefined && this.context.nowMs < answer.sinceMs + ANSWERS_WITHIN_MS
+    if (answer === undefined || answer.call <= this.callAtAdmission) return false
+    return this.context.nowMs < answer.sinceMs + ANSWERS_WITHIN_MS
   }
 
   /** Whether any observer reports the member unreachable. */

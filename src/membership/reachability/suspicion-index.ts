@@ -134,6 +134,11 @@ export class SuspicionIndex {
     return this.statusBy(observer, subject) === 'unreachable'
   }
 
+  /** Whether the member is up, or leaves after it has been up. */
+  isUp(slot: number): boolean {
+    return this.has(slot, IS_UP)
+  }
+
   /** Whether the member has answered the newest roll call. */
   hasAnswered(slot: number): boolean {
     return this.has(slot, ANSWERED)

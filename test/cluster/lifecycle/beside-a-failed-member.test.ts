@@ -28,6 +28,39 @@ describe.each([
   })
 })
 
+test.each([
+  [2, 1, 4200],
+  [3, 1, 5000],
+  [4, 1, 3800],
+  [5, 2, 8000],
+  [12, 3, 8000],
+])(
+  'a node that joins %i members knows the %i that were cut off %i ms ago, and its calls succeed',
+  async (size, lost, agoMs) => {
+    const start = (node: Cluster) =>
+      node.sharded('carts', { shards: 16, factory: () => ({ handle: () => 'ok' }) })
+    const carts = new Map<Cluster, ReturnType<typeof start>>()
+    const setup = (node: Cluster) => void carts.set(node, start(node))
+    const callAll = (node: Cluster) =>
+      Promise.all(Array.from({ length: 32 }, (_, i) => carts.get(node)?.entity(`${i}`).request('?')))
+    await using cluster = await testCluster(size, { setup })
+    const oldest = cluster.nodes[0] as Cluster
+    await cluster.advanceUntil(callAll(oldest))
+    for (const node of cluster.nodes.slice(-lost)) cluster.network.cut(node.self.address, 'any')
+    await cluster.advance(agoMs)
+    let seen: Promise<unknown> | undefined
+    await cluster.add({
+      setup: (node) => {
+        setup(node)
+        node.on('memberWeaklyUp', () => {
+          seen = Promise.all([node.state.unreachable.length, callAll(node).then(() => 'ok', String)])
+        })
+      },
+    })
+    expect(await cluster.advanceUntil(seen as Promise<unknown>)).toEqual([lost, 'ok'])
+  },
+)
+
 test('a quick restart restores the quorum after a joiner has come and gone', async () => {
   await using cluster = await testCluster(2)
   const [a, b] = cluster.nodes
