@@ -418,7 +418,9 @@ export class Authority {
         ...(this.#formerDisks?.awaited ?? []),
         ...downed.map(({ nodeId, address }) => ({ nodeId, address })),
       ],
-      givenUp: downed.flatMap(({ nodeId, isGivenUp }) => (isGivenUp ? nodeId : [])),
+      givenUp: downed.flatMap(({ nodeId, uid, isGivenUp }) =>
+        isGivenUp || this.#formerDisks?.returned.has(uid) ? nodeId : [],
+      ),
       formerNodeIds: this.#options.formerNodeIds(),
     }
   }

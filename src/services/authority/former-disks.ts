@@ -5,6 +5,7 @@
  * The list is stored, because the remembered members change as soon as this node is in a cluster.
  */
 
+import type { Uid } from '../../base/address.js'
 import { contextNeutral } from '../../base/platform/async-context.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../membership/model/model.js'
@@ -20,6 +21,8 @@ const FOUNDER_KEY = 'founder'
 
 export class FormerDisks {
   awaited: readonly FormerDisk[] = []
+  /** U2: the downed incarnations whose disks have been up again, possibly under another nodeId. */
+  readonly returned = new Set<Uid>()
   #writing: Promise<void> | undefined
   /** The last incarnation that has entered a cluster. */
   #notedFor: string | undefined
@@ -94,7 +97,9 @@ export class FormerDisks {
       nodeId,
       ...formerNodeIdsIn(this.directory.get(NODE + nodeId)?.value, uid),
     ]
-    const arrived = new Set(members.flatMap(namesOf))
+    const arrived = new Map(members.flatMap((member) => namesOf(member).map((name) => [name, member.uid])))
+    for (const { nodeId, uid } of this.runtime.formation.downedDisks())
+      if ((arrived.get(nodeId) ?? uid) > uid) this.returned.add(uid)
     this.#set(this.awaited.filter(({ nodeId }) => !arrived.has(nodeId)))
   }
 
@@ -115,7 +120,9 @@ export class FormerDisks {
     if (this.hasRecord()) return
     const { formation, cluster } = this.runtime
     const known = new Set(this.awaited.map(({ nodeId }) => nodeId))
-    const added = formation.downedDisks().filter(({ nodeId, isGivenUp }) => !isGivenUp && !known.has(nodeId))
+    const added = formation
+      .downedDisks()
+      .filter(({ nodeId, uid, isGivenUp }) => !isGivenUp && !this.returned.has(uid) && !known.has(nodeId))
     this.#set([...this.awaited, ...added.map(({ nodeId, address }) => ({ nodeId, address }))])
     this.#noteArrived(cluster.state.members.filter(({ status }) => status === 'up'))
   }

@@ -233,6 +233,7 @@ describe('U2: members that are downed before the first lock', () => {
   test.each([
     'has stopped by the command',
     'has returned and left',
+    'has returned under another nodeId and left',
     'has no disk',
     'was given up',
     'was downed by a quorum',
@@ -245,7 +246,8 @@ describe('U2: members that are downed before the first lock', () => {
     if (how === 'was given up') b.goOnWithout([c.self.uid])
     else b.down(c.self.uid)
     await run.advanceUntil(() => a.members.length === 2)
-    if (how === 'has returned and left') await run.advanceUntil((await run.restart(c)).shutdown())
+    const renamed = how.includes('nodeId') ? { nodeId: 'renamed' } : {}
+    if (how.startsWith('has returned')) await run.advanceUntil((await run.restart(c, renamed)).shutdown())
     expect(await holders(run, a)).toHaveLength(1)
   })
 })

@@ -128,7 +128,7 @@ export interface Status {
   /** U1, from a member without a record: the disks that it waits for, and the former nodeIds of its own. */
   readonly awaits?: readonly FormerDisk[] | undefined
   readonly formerNodeIds?: readonly string[] | undefined
-  /** U2: the nodeIds of downed disks that no member needs to wait for, by an operator's override. */
+  /** U2: the nodeIds of downed disks that no member needs to wait for, after an override or their return. */
   readonly givenUp?: readonly string[] | undefined
   /** Its disk refuses or delays a write, so the votes above are behind. */
   readonly isDiskBehind: boolean
