@@ -80,6 +80,12 @@ std::vector<SocketAddress> WithFallback(const SocketAddress& literal, uint16_t p
   return {literal, v4};
 }
 
+int StatusOf(std::string_view lookup_failure) {
+  if (lookup_failure == "ENOTFOUND") return UV_EAI_NONAME;
+  if (lookup_failure == "EMFILE") return UV_EMFILE;
+  return lookup_failure == "EAI_AGAIN" ? UV_EAI_AGAIN : UV_EAI_FAIL;
+}
+
 }  // namespace
 
 // The handle outlives its host until libuv has closed it; `host` is cleared first.
@@ -92,41 +98,22 @@ struct NodeHost::Listener {
   uint64_t reported_us = 0;  // when descriptor exhaustion was last reported
 };
 
-struct NodeHost::Resolve {
-  uv_getaddrinfo_t request{};
-  NodeHost* host = nullptr;
-};
-
 void NodeHost::Listen() {
   if (options_.dials_only) return StartPlane(options_.plane.bind);
   if (SocketAddress literal; ParseLiteral(options_.plane.bind, &literal)) {
     return ListenOn(WithFallback(literal, options_.plane.bind.port));
   }
-  resolve_ = new Resolve;
-  resolve_->host = this;
-  resolve_->request.data = resolve_;
-  addrinfo hints{};
-  hints.ai_family = AF_UNSPEC;
-  hints.ai_socktype = SOCK_STREAM;
-  const auto on_resolved = [](uv_getaddrinfo_t* request, int status, addrinfo* found) {
-    const std::unique_ptr<Resolve> resolve(static_cast<Resolve*>(request->data));
-    NodeHost* self = resolve->host;
-    if (self != nullptr) {
-      self->resolve_ = nullptr;
-      if (status != 0 || found == nullptr) {
-        self->StartFailed(status, "resolve");
-      } else {
-        if (!self->closing_) self->ListenOn(AddressesOf(found, self->options_.plane.bind.port));
-        self->RunEarlyCommands(self->Begin());
-      }
-    }
-    uv_freeaddrinfo(found);
+  const auto on_resolved = [this](const LookupResult& result) {
+    resolve_.reset();
+    if (!result.failure.empty()) return StartFailed(StatusOf(result.failure), "resolve");
+    std::vector<SocketAddress> addresses = result.addresses;
+    for (SocketAddress& address : addresses) address = WithPort(address, options_.plane.bind.port);
+    ListenOn(addresses);
+    RunEarlyCommands(Begin());
   };
-  const char* host = options_.plane.bind.host.c_str();
-  const int status = uv_getaddrinfo(thread_->Loop(), &resolve_->request, on_resolved, host, nullptr, &hints);
-  if (status == 0) return;
-  delete std::exchange(resolve_, nullptr);
-  StartFailed(status, "resolve");
+  // Safety: Node.js destroys libuv's thread pool at exit, while this thread still runs. `uv_getaddrinfo` would abort.
+  resolve_ = NameLookup::Start(thread_->Loop(), options_.plane.bind.host, false, on_resolved);
+  if (resolve_ == nullptr) StartFailed(UV_EAGAIN, "resolve");
 }
 
 void NodeHost::ListenOn(const std::vector<SocketAddress>& addresses) {
@@ -249,11 +236,7 @@ int NodeHost::CloseNext(uint64_t now_us) {
 }
 
 void NodeHost::CloseListener() {
-  if (resolve_ != nullptr) {
-    // A running lookup cannot be cancelled, and delays the close.
-    uv_cancel(reinterpret_cast<uv_req_t*>(&resolve_->request));
-    if (finished_) std::exchange(resolve_, nullptr)->host = nullptr;
-  }
+  resolve_.reset();
   if (listener_ == nullptr) return;
   listener_->host = nullptr;
   uv_close(reinterpret_cast<uv_handle_t*>(&listener_->poll),

@@ -333,7 +333,7 @@ uint64_t NodeHost::NextDeadline() const {
 
 void NodeHost::MaybeFinish() {
   // Emit kClosed only after all sockets have closed, so that the address can be reused.
-  if (!closing_ || finished_ || resolve_ != nullptr) return;
+  if (!closing_ || finished_) return;
   if (plane_ != nullptr && !(plane_->Drained() && sockets_.empty())) return;
   finished_ = true;
   resolver_.reset();

@@ -17,6 +17,7 @@
 #include "event_ring.h"
 #include "js_loop.h"
 #include "lane_table.h"
+#include "lookup_threads.h"
 #include "openssl_auth.h"
 #include "socket.h"
 
@@ -119,7 +120,6 @@ class NodeHost final : public core::Effects,
 
  private:
   struct Listener;
-  struct Resolve;
 
   enum class CommandKind : uint8_t {
     kStart,
@@ -216,7 +216,7 @@ class NodeHost final : public core::Effects,
   std::string sample_name_;
   std::vector<Command> early_;  // deferred until the control plane exists
   Listener* listener_ = nullptr;
-  Resolve* resolve_ = nullptr;
+  std::unique_ptr<NameLookup> resolve_;  // of the listen address
   bool has_tls_ = false;
   bool touched_ = false;  // a flush is scheduled before the loop sleeps
   bool wake_wanted_ = false;

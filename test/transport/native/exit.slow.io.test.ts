@@ -27,6 +27,11 @@ describe.skipIf(NATIVE_MISSING)('process exit', () => {
     }
   })
 
+  it('by process.exit during the lookup of the listen address is clean every time', async () => {
+    for (let round = 0; round < ROUNDS; round += 1)
+      expect(await end('resolving')).toEqual({ code: 7, signal: null, stdout: '', stderr: '' })
+  })
+
   // The exit time is random, so several rounds are needed to hit a race.
   it.each([
     ['peers are dialled by name', 'names', 'exit'],
