@@ -129,14 +129,13 @@ export class Components {
     this.lastContacts = registry.add(new LastContacts(context, (uid) => this.localSuspicions.hasHeard(uid)))
     this.restarts = registry.add(this.makeRestartDetection())
     this.initialMembers = registry.add(new InitialMembers(context, this.epochs))
-    const isInFlux = () => this.rollCall.isOpen() || this.staleObservers.isPartitionHealing()
     this.view = new PublishedView(
       context,
       this.epochs,
       this.quarantine,
       this.fence,
       this.clusterMerge,
-      isInFlux,
+      () => this.rollCall.isOpen() || this.staleObservers.isPartitionHealing(),
       (uid) => this.downRequests.extraMarginMs(uid),
     )
     this.commands = new Commands(
