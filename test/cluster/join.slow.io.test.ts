@@ -224,7 +224,7 @@ describe('errors and their state', () => {
     await c.close()
     await waitFor(() => [a, b].every((node) => node.state.unreachable.length === 1))
     const error = await nodes
-      .join({ ...FULL_STEPS, nodeId: 'n4', joinTimeoutMs: 1000 }, [a])
+      .join({ ...FULL_STEPS, nodeId: 'n4', joinTimeoutMs: 1000, weaklyUpAfterMs: 7000 }, [a])
       .catch((reason) => reason)
     expect(error.code).toBe('ERR_SKEIN_JOIN_TIMEOUT')
     expect(error.message).toMatch(/admitted.*n3.*unreachable/)
