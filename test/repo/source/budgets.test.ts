@@ -12,9 +12,9 @@ const RELEASED_LINES = 164_948
 
 const BUDGETS: Readonly<Record<string, number>> = {
   'src/base': 1_990,
-  'src/membership': 15_420,
+  'src/membership': 15_430,
   'src/wire': 5_070,
-  'src/transport': 12_434,
+  'src/transport': 12_440,
   'src/discovery': 2_140,
   'src/messaging': 21_660,
   'src/cluster': 7_860,
@@ -25,7 +25,7 @@ const BUDGETS: Readonly<Record<string, number>> = {
   'src/cli': 4_150,
   'src/lab': 30_320,
   'src/main.ts': 20,
-  native: 12_890,
+  native: 12_870,
 }
 
 const CODE = /\.(ts|mjs|js|cc|h|fbs)$/
