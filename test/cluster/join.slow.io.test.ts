@@ -220,11 +220,12 @@ describe('errors and their state', () => {
 
   it('a join blocked by an unreachable member times out, names that member, and leaves no stale entry', async () => {
     nodes = new Nodes('memory')
-    const [a, b, c] = (await nodes.form(3, FULL_STEPS)) as [Membership, Membership, Membership]
+    const options = { ...FULL_STEPS, weaklyUpAfterMs: 7000 }
+    const [a, b, c] = (await nodes.form(3, options)) as [Membership, Membership, Membership]
     await c.close()
     await waitFor(() => [a, b].every((node) => node.state.unreachable.length === 1))
     const error = await nodes
-      .join({ ...FULL_STEPS, nodeId: 'n4', joinTimeoutMs: 1000, weaklyUpAfterMs: 7000 }, [a])
+      .join({ ...FULL_STEPS, nodeId: 'n4', joinTimeoutMs: 1000 }, [a])
       .catch((reason) => reason)
     expect(error.code).toBe('ERR_SKEIN_JOIN_TIMEOUT')
     expect(error.message).toMatch(/admitted.*n3.*unreachable/)

@@ -93,7 +93,12 @@ test('comments: declarations keep TSDoc, and the bundle keeps only hints for bun
 
 test('declarations: only those that an export reaches are shipped', () => {
   expect(build('ts').status).toBe(0)
-  expect(readdirSync(dist('types')).sort()).toEqual(['a.d.ts', 'index.d.cts', 'index.d.ts'])
+  expect(readdirSync(dist('types'), { recursive: true }).sort()).toEqual([
+    'a.d.ts',
+    'node',
+    'node/index.d.cts',
+    'node/index.d.ts',
+  ])
 })
 
 test('pages: bundles one script, lists its licences and copies the styles', () => {
