@@ -7,8 +7,8 @@ import { ROOT } from '../repo/source/tree.js'
 import { folderForTest } from '../support/folders.js'
 
 const PROGRAM = `
-import * as service from './service/index.js'
-import * as library from './library/index.js'
+import * as service from './service/node/index.js'
+import * as library from './library/node/index.js'
 declare const cluster: service.Cluster
 declare const options: library.JoinOptions
 declare const handler: library.Handler
