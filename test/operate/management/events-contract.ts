@@ -118,7 +118,8 @@ export function describeEvents(host: Served): void {
     expect(quick.closed).toBeUndefined()
   })
 
-  test('a client that never reads the close reason is dropped', async () => {
+  // The port in front of a control socket reads on behalf of a client that does not.
+  test.skipIf(host === 'socket')('a client that never reads the close reason is dropped', async () => {
     const limits = { backlogBytesMax: 1000, tellIntervalMs: 1, farewellMs: 50 }
     const small = await servers.open(node, { limits })
     const slow = servers.follow(small)
