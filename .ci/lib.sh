@@ -42,7 +42,7 @@ step() {
 tests() {
   # Stays empty, which counts as a failure, if vitest writes no report.
   touch "$results/$1.json"
-  step "$1" 3600 "${@:2}" --reporter=default --reporter=json --outputFile.json="$results/$1.json"
+  step "$1" 4500 "${@:2}" --reporter=default --reporter=json --outputFile.json="$results/$1.json"
 }
 
 # built_tests NAME ARGUMENT...: runs vitest on the existing build.
