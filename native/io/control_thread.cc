@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "node_host.h"
+#include "unslewed_clock.h"
 
 namespace skein::io {
 namespace {
@@ -181,7 +182,7 @@ void ControlThread::WithReserve(const std::function<void()>& run) {
 }
 
 uint64_t ControlThread::Now() {
-  const uint64_t now_us = uv_hrtime() / 1000;
+  const uint64_t now_us = UnslewedUs();
   core::LocalPause local_pause = pause_meter_.Tick(now_us);
   local_pause.gap_us += TakeSuspendedUs();
   if (local_pause.Any()) {

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "../core/limits.h"
+#include "unslewed_clock.h"
 
 namespace skein::io {
 
@@ -533,7 +534,7 @@ void NodeHost::OnSocketRejected(Socket& socket, core::BadInputReason reason) {
 }
 
 core::DialPriority NodeHost::PriorityOf(const Socket& socket) {
-  return plane_->PriorityOf(socket.Id(), uv_hrtime() / 1000);
+  return plane_->PriorityOf(socket.Id(), UnslewedUs());
 }
 
 void NodeHost::OnSocketDirty(Socket& socket) {

@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "openssl_gate.h"
+#include "unslewed_clock.h"
 
 namespace skein::io {
 namespace {
@@ -62,7 +63,7 @@ bool HandshakePool::StartThread() {
 }
 
 void HandshakePool::Run(std::shared_ptr<HandshakeStep> step) {
-  step->queued_us = uv_hrtime() / 1000;
+  step->queued_us = UnslewedUs();
   bool all_busy;
   {
     const std::lock_guard<std::mutex> lock(mutex_);
@@ -104,7 +105,7 @@ std::shared_ptr<HandshakeStep> HandshakePool::AwaitStep() {
   changed_.wait(lock, [this] { return ending_ || WaitingCount() != 0; });
   --idle_threads_;
   if (ending_) return nullptr;
-  NoteWaiting(uv_hrtime() / 1000);
+  NoteWaiting(UnslewedUs());
   const bool is_dials_turn = !dials_.empty() && (accepts_.empty() || accepts_in_a_row_ >= kAcceptsPerDial);
   if (begun_.empty()) accepts_in_a_row_ = is_dials_turn ? 0 : accepts_in_a_row_ + 1;
   auto& steps = !begun_.empty() ? begun_ : is_dials_turn ? dials_ : accepts_;

@@ -3,6 +3,7 @@
  * state machine's next deadline. Tests and the simulator supply a virtual clock.
  */
 
+import { performance as nodePerformance } from 'node:perf_hooks'
 import { afterMicrotasks } from './microtasks.js'
 
 interface Timer {
@@ -46,9 +47,27 @@ function timerOf(timer: NodeJS.Timeout): Timer {
   return Object.hasOwn(timer, '_onTimeout') ? { cancel, repeat: () => timer.refresh() } : { cancel }
 }
 
+/** Node's own `performance.now`, which fake timers replace. */
+export const nodeNow = (Object.getPrototypeOf(nodePerformance) as typeof nodePerformance).now
+
+let unslewedMs: (() => number) | undefined
+
+/**
+ * Gives `systemClock` the addon's clock, which must continue from `performance.now()`. Safety: an NTP daemon may
+ * *slew* Node's clock and timers, which changes their rate by up to `SLEW_MAX`. Leases tolerate only 2%.
+ */
+export function useUnslewedClock(nowMs: () => number): void {
+  unslewedMs = nowMs
+}
+
+/** The default `maxslewrate` of chrony. */
+const SLEW_MAX = 1 / 12
+/** A slew delays a timer of this length by at most 23 ms. */
+const SHORT_TIMER_MS = 250
+
 /** The real clock, in whole milliseconds, which the state machine requires. */
 export const systemClock: ShellClock = {
-  nowMs: () => Math.round(performance.now()),
+  nowMs: () => Math.round(unslewedMs && performance.now === nodeNow ? unslewedMs() : performance.now()),
   schedule: (delayMs, task) => timerOf(setTimeout(task, delayMs)),
   loop: {
     nextTurn: (task) => void setImmediate(task),
@@ -91,6 +110,11 @@ export class OneTimer {
     const delayMs = Math.min(Math.max(0, atMs - this.clock.nowMs()), TIMER_DELAY_MAX_MS)
     const { fired } = this
     this.fired = undefined
+    // A slewed timer would end a lease late, or look like a pause. So a long wait ends with a short timer.
+    if (delayMs > SHORT_TIMER_MS && this.clock.loop === systemClock.loop) {
+      this.timer = this.clock.schedule(Math.floor(delayMs * (1 - SLEW_MAX)), () => this.arm(atMs))
+      return
+    }
     if (fired?.repeat !== undefined && delayMs === this.delayMs) {
       this.timer = fired
       return fired.repeat()

@@ -6,6 +6,7 @@
  */
 import { randomUUID } from 'node:crypto'
 import { SkeinError } from '../../base/errors.js'
+import { systemClock } from '../../base/time/clock.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import type { Lease, LeaseReply } from '../../cluster/lease/lease.js'
 import { NOTED_MAX } from '../../cluster/lease/lease-state.js'
@@ -39,7 +40,7 @@ export function leaseOn(store: Arbiter, ttlMs: number): Required<Lease> {
   const client = randomUUID()
 
   async function acquire(holder: string): Promise<LeaseReply> {
-    const startedAtMs = performance.now()
+    const startedAtMs = systemClock.nowMs()
     let expiredRevision: string | undefined
     for (let attempt = 1; attempt <= ARBITER_LIMITS.attemptsMax; attempt += 1) {
       const stored = await load(store)
@@ -53,7 +54,7 @@ export function leaseOn(store: Arbiter, ttlMs: number): Required<Lease> {
       }
       const token = (stored?.record.token ?? 0) + 1
       const record = { token, holder, client, ttlMs, removed: stored?.record.removed ?? [] }
-      const waitedMs = performance.now() - startedAtMs
+      const waitedMs = systemClock.nowMs() - startedAtMs
       if (await write(stored, record, attempt)) return { granted: true, token, waitedMs }
     }
     throw contended(store)
@@ -104,7 +105,7 @@ export function leaseOn(store: Arbiter, ttlMs: number): Required<Lease> {
  */
 function staysUnchanged(store: Arbiter, { record, revision }: Stored): Promise<boolean> {
   return new Promise((resolve) => {
-    const expiresAtMs = performance.now() + record.ttlMs * CLOCK_DRIFT
+    const expiresAtMs = systemClock.nowMs() + record.ttlMs * CLOCK_DRIFT
     const polls = new AbortController()
     let timer: NodeJS.Timeout | undefined
     const end = (isUnchanged: boolean) => {
@@ -113,11 +114,11 @@ function staysUnchanged(store: Arbiter, { record, revision }: Stored): Promise<b
       resolve(isUnchanged)
     }
     const wait = () => {
-      const waitMs = Math.min(record.ttlMs / POLLS_PER_TTL, expiresAtMs - performance.now())
+      const waitMs = Math.min(record.ttlMs / POLLS_PER_TTL, expiresAtMs - systemClock.nowMs())
       timer = setTimeout(poll, Math.max(0, Math.ceil(waitMs)))
     }
     const poll = () => {
-      if (performance.now() >= expiresAtMs) return end(true)
+      if (systemClock.nowMs() >= expiresAtMs) return end(true)
       wait()
       store.read(polls.signal).then(
         (stored) => stored?.revision === revision || end(false),
