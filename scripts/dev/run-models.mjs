@@ -1,4 +1,4 @@
-// Compiles and runs the exhaustive models in models/. Usage: npm run models -- [MODEL [-v] [ROW]]
+// Compiles and runs the models in models/. Usage: npm run models -- [MODEL [-v] [ROW]]
 import { spawnSync } from 'node:child_process'
 import { mkdirSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
