@@ -109,6 +109,28 @@ core::ControlPlaneOptions PlaneOptionsOf(const Napi::Object& object) {
   return options;
 }
 
+std::vector<core::Uid> UidsOf(const Napi::Value& array) {
+  std::vector<core::Uid> uids(array.IsArray() ? array.As<Napi::Array>().Length() : 0);
+  for (uint32_t at = 0; at < uids.size(); ++at) uids[at] = UidOf(array.As<Napi::Array>().Get(at));
+  return uids;
+}
+
+core::PingPlan PingPlanOf(const Napi::Object& object) {
+  return {UidsOf(FieldOf(object, "witnesses")), CountOf(object, "delayMs"), CountOf(object, "intervalMs")};
+}
+
+Napi::Array EchoesToValue(Napi::Env env, const std::vector<core::EchoAges>& echoes) {
+  Napi::Array array = Napi::Array::New(env);
+  for (uint32_t at = 0; at < echoes.size(); ++at) {
+    Napi::Object ages = Napi::Object::New(env);
+    ages.Set("echoedMs", Napi::Number::New(env, echoes[at].echoed_ms));
+    ages.Set("runMs", Napi::Number::New(env, echoes[at].run_ms));
+    ages.Set("answeredMs", Napi::Number::New(env, echoes[at].answered_ms));
+    array.Set(at, ages);
+  }
+  return array;
+}
+
 Napi::Object PeerToValue(Napi::Env env, const core::PeerStatus& status, uint64_t outbox_bytes) {
   Napi::Object object = Napi::Object::New(env);
   object.Set("uid", UidToValue(env, status.uid));

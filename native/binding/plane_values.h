@@ -13,6 +13,10 @@ core::HeartbeatOptions HeartbeatOf(const Napi::Object& object);
 // Without an advertised address that field stays empty.
 core::ControlPlaneOptions PlaneOptionsOf(const Napi::Object& object);
 
+std::vector<core::Uid> UidsOf(const Napi::Value& array);
+core::PingPlan PingPlanOf(const Napi::Object& object);
+Napi::Array EchoesToValue(Napi::Env env, const std::vector<core::EchoAges>& echoes);
+
 Napi::Object PeerToValue(Napi::Env env, const core::PeerStatus& status, uint64_t outbox_bytes);
 Napi::Object CountersToValue(Napi::Env env, const core::Counters& counters);
 

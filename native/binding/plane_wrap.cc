@@ -61,6 +61,8 @@ Napi::Function PlaneWrap::Define(Napi::Env env) {
                          InstanceMethod<&PlaneWrap::OpenLane>("openLane"),
                          InstanceMethod<&PlaneWrap::SetHeartbeat>("setHeartbeat"),
                          InstanceMethod<&PlaneWrap::RecordBeats>("recordBeats"),
+                         InstanceMethod<&PlaneWrap::PlanPings>("planPings"),
+                         InstanceMethod<&PlaneWrap::Echoes>("echoes"),
                          InstanceMethod<&PlaneWrap::Close>("close"),
                          InstanceMethod<&PlaneWrap::Send>("send"),
                          InstanceMethod<&PlaneWrap::TakeLog>("takeLog"),
@@ -214,6 +216,16 @@ Napi::Value PlaneWrap::SetHeartbeat(const Napi::CallbackInfo& info) {
 
 void PlaneWrap::RecordBeats(const Napi::CallbackInfo& info) {
   plane_->RecordBeats(info[0].IsBoolean() && info[0].As<Napi::Boolean>().Value());
+}
+
+Napi::Value PlaneWrap::PlanPings(const Napi::CallbackInfo& info) {
+  const uint64_t now_us = Turn(info[1]);
+  plane_->PlanPings(PingPlanOf(info[0].As<Napi::Object>()), now_us);
+  return EndLog(info.Env());
+}
+
+Napi::Value PlaneWrap::Echoes(const Napi::CallbackInfo& info) {
+  return EchoesToValue(info.Env(), plane_->Echoes(UidsOf(info[0]), std::max(turned_us_, WholeOf(info[1]))));
 }
 
 Napi::Value PlaneWrap::Close(const Napi::CallbackInfo& info) {

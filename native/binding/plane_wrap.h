@@ -35,6 +35,8 @@ class PlaneWrap final : public Napi::ObjectWrap<PlaneWrap> {
   Napi::Value OpenLane(const Napi::CallbackInfo& info);
   Napi::Value SetHeartbeat(const Napi::CallbackInfo& info);
   void RecordBeats(const Napi::CallbackInfo& info);
+  Napi::Value PlanPings(const Napi::CallbackInfo& info);
+  Napi::Value Echoes(const Napi::CallbackInfo& info);
   Napi::Value Close(const Napi::CallbackInfo& info);
 
   // (uid, bytes) -> 0 sent, 1 noLink, 2 outboxFull. What it writes is in the log that `takeLog` returns.

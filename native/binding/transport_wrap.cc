@@ -50,6 +50,8 @@ Napi::Function TransportWrap::Define(Napi::Env env) {
                          InstanceMethod<&TransportWrap::SetServerName>("setServerName"),
                          InstanceMethod<&TransportWrap::Sample>("sample"),
                          InstanceMethod<&TransportWrap::RecordBeats>("recordBeats"),
+                         InstanceMethod<&TransportWrap::PlanPings>("planPings"),
+                         InstanceMethod<&TransportWrap::Echoes>("echoes"),
                          InstanceMethod<&TransportWrap::AdoptLane>("adoptLane"),
                          InstanceMethod<&TransportWrap::CertificateOfLane>("certificateOfLane"),
                          InstanceMethod<&TransportWrap::Close>("close"),
@@ -205,6 +207,14 @@ void TransportWrap::WithdrawTrust(const Napi::CallbackInfo&) {
 
 void TransportWrap::RecordBeats(const Napi::CallbackInfo& info) {
   if (attached_) host_->RecordBeats(info[0].IsBoolean() && info[0].As<Napi::Boolean>().Value());
+}
+
+void TransportWrap::PlanPings(const Napi::CallbackInfo& info) {
+  if (attached_ && info[0].IsObject()) host_->PlanPings(PingPlanOf(info[0].As<Napi::Object>()));
+}
+
+Napi::Value TransportWrap::Echoes(const Napi::CallbackInfo& info) {
+  return attached_ ? EchoesToValue(info.Env(), host_->Echoes(UidsOf(info[0]))) : Napi::Array::New(info.Env());
 }
 
 Napi::Value TransportWrap::AdoptLane(const Napi::CallbackInfo& info) {

@@ -47,6 +47,8 @@ class TransportWrap final : public Napi::ObjectWrap<TransportWrap> {
   void SetServerName(const Napi::CallbackInfo& info);
   void WithdrawTrust(const Napi::CallbackInfo& info);
   void RecordBeats(const Napi::CallbackInfo& info);
+  void PlanPings(const Napi::CallbackInfo& info);
+  Napi::Value Echoes(const Napi::CallbackInfo& info);
   Napi::Value CertificateOfLane(const Napi::CallbackInfo& info);
   void Close(const Napi::CallbackInfo& info);
   void Dispose(const Napi::CallbackInfo& info);

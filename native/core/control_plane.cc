@@ -274,6 +274,7 @@ void ControlPlane::ForgetIdlePairs() {
   idle.resize(idle.size() - std::min<size_t>(idle.size(), limits::kPairsMax));
   for (const auto& [last_use, uid] : idle) {
     if (FindPair(uid)->WasLinked()) once_linked_.push_back(uid);
+    forgotten_answer_us_ = std::max(forgotten_answer_us_, FindPair(uid)->answered_us);
     pairs_.Take(uid);
   }
   if (once_linked_.size() > limits::kOnceLinkedMax) {

@@ -94,6 +94,19 @@ struct PeerStatus {
 
 enum class EndKind : uint8_t { kEof, kReset, kError };
 
+// See src/transport/echoes.ts for these two.
+struct PingPlan {
+  std::vector<Uid> witnesses;
+  uint32_t delay_ms = 0;
+  uint32_t interval_ms = 0;
+};
+
+struct EchoAges {
+  double echoed_ms;
+  double run_ms;
+  double answered_ms;
+};
+
 class ControlPlane {
  public:
   // `effects`, `counters` and `auth` must outlive the control plane; `auth` may be null where there is no
@@ -130,6 +143,7 @@ class ControlPlane {
   void Quarantine(Uid uid, QuarantineReason reason, uint64_t now_us);
   // Changes the settings for all peers. Their current silence still counts.
   void SetHeartbeat(const HeartbeatOptions& heartbeat, uint64_t now_us);
+  void PlanPings(const PingPlan& plan, uint64_t now_us);
   // Raises a kBeat for every heartbeat from a watched peer.
   void RecordBeats(bool on) { record_beats_ = on; }
   // Dials a data lane beside the complete link to `uid`. One HandOver or one kLaneFailed follows.
@@ -143,6 +157,7 @@ class ControlPlane {
   bool Drained() const { return closing_ && connections_.empty(); }
 
   std::vector<PeerStatus> Peers(uint64_t now_us) const;
+  std::vector<EchoAges> Echoes(const std::vector<Uid>& uids, uint64_t now_us);
   DialPriority PriorityOf(ConnectionId id, uint64_t now_us);
   // Whether the connection is a link, or a superseded one that still drains.
   bool DeliversMessages(ConnectionId id);
@@ -334,6 +349,11 @@ class ControlPlane {
   void ReportStall(Pair& pair, bool stalled, uint32_t loop_age_ms, uint64_t now_us);
   double DetectorMs(uint64_t now_us) const;
 
+  // --- control_plane_ping.cc: the pings of a lease holder
+  void Ping(uint64_t now_us);
+  void OnPing(Connection& connection, uint64_t now_us);
+  void OnPong(Connection& connection, uint64_t now_us);
+
   // --- control_plane_deadline.cc: due deadlines
   void Fire(const DeadlineKey& key, uint64_t now_us);
 
@@ -369,6 +389,9 @@ class ControlPlane {
   uint64_t pause_offset_us_ = 0;
   uint64_t early_redial_us_ = 0;
   LocalHealth health_;
+  PingPlan pings_;
+  // Safety: the last echo to any evicted pair. A witness must not take such a peer for silent.
+  uint64_t forgotten_answer_us_ = 0;
   bool record_beats_ = false;
   bool closing_ = false;
 };

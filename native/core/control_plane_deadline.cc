@@ -29,6 +29,8 @@ void ControlPlane::Fire(const DeadlineKey& key, uint64_t now_us) {
     case DeadlineKind::kBeat:
       if (Connection* connection = FindConnection(key.id)) Beat(*connection, now_us);
       return;
+    case DeadlineKind::kPing:
+      return Ping(now_us);
     case DeadlineKind::kSilence:
       if (Pair* pair = FindPair(key.id)) CheckSilence(*pair, now_us);
       return;

@@ -110,6 +110,10 @@ void ControlPlane::HandleLinkFrame(Connection& connection, const FrameView& fram
       return OnHeartbeat(connection, frame, now_us);
     case FrameKind::kEcho:
       return OnEcho(connection, frame, now_us);
+    case FrameKind::kPing:
+      return OnPing(connection, now_us);
+    case FrameKind::kPong:
+      return OnPong(connection, now_us);
     case FrameKind::kWatch:
       return OnWatchFrame(connection, frame, now_us);
     case FrameKind::kMessage:

@@ -38,7 +38,7 @@ FrameHead EncodeHead(FrameKind kind, uint8_t flags, uint32_t sequence, Bytes bod
 
 bool FrameView::CrcMatches() const { return Crc32c(content.subspan(kCrcBytes)) == header.crc; }
 
-bool IsKnownKind(FrameKind kind) { return kind >= FrameKind::kHello && kind <= FrameKind::kGoodbye; }
+bool IsKnownKind(FrameKind kind) { return kind >= FrameKind::kHello && kind <= FrameKind::kPong; }
 
 void FrameReader::Feed(Bytes input) { input_ = input; }
 

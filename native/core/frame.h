@@ -27,6 +27,8 @@ enum class FrameKind : uint8_t {
   kMessage = 8,
   kQuarantined = 9,
   kGoodbye = 10,
+  kPing = 11,
+  kPong = 12,
 };
 
 enum class Lane : uint8_t { kControl = 0, kOrdinary = 1, kLarge = 2, kSystem = 3, kSystemLarge = 4 };

@@ -90,10 +90,12 @@ struct Connection {
   uint64_t last_beat_us = 0;
   uint32_t beat_sequence = 0;
   uint32_t message_sequence = 0;
-  // Queue positions after the last frame, beat and echo: unwritten while above WrittenBytes.
+  // Queue positions after the last frame, beat, echo and pong: unwritten while above WrittenBytes.
   uint64_t queued_end = 0;
   uint64_t beat_end = 0;
   uint64_t echo_end = 0;
+  uint64_t pong_end = 0;
+  uint64_t pinged_us = 0;  // when the unanswered ping was sent, or 0
 };
 
 struct Pair {
@@ -127,6 +129,10 @@ struct Pair {
   int64_t stalled_since_ms = 0;  // start of the stall, as last reported
   uint32_t loop_age_ms = 0;
   double rtt_ms = std::nan("");
+  // The times of `EchoAges`, or 0.
+  uint64_t echoed_us = 0;
+  uint64_t run_since_us = 0;
+  uint64_t answered_us = 0;
   uint64_t last_use = 0;  // order in which idle pairs are forgotten
 
   bool Suspected() const { return silent || gone; }
@@ -184,6 +190,7 @@ enum class DeadlineKind : uint8_t {
   kBeat,        // next beat on a connection
   kSilence,     // when the detector of a pair would cross its threshold, or a freeze check is due
   kWatchStart,  // a watched pair without a link gets its detector
+  kPing,        // next ping to all witnesses
 };
 
 struct DeadlineKey {

@@ -123,6 +123,8 @@ void NodeHost::SetHeartbeat(const core::HeartbeatOptions& heartbeat) {
 
 void NodeHost::RecordBeats(bool on) { Enqueue({.kind = CommandKind::kRecordBeats, .on = on}); }
 
+void NodeHost::PlanPings(core::PingPlan plan) { Enqueue({.kind = CommandKind::kPlanPings, .pings = std::move(plan)}); }
+
 void NodeHost::SetServerName(const core::Endpoint& address, std::string name) {
   Enqueue({.kind = CommandKind::kSetServerName, .address = address, .bytes = {name.begin(), name.end()}});
 }
@@ -197,6 +199,14 @@ std::vector<HostPeer> NodeHost::Peers() {
   return peers;
 }
 
+std::vector<core::EchoAges> NodeHost::Echoes(const std::vector<core::Uid>& uids) {
+  std::vector<core::EchoAges> ages;
+  thread_->Call([&] {
+    if (plane_ != nullptr) ages = plane_->Echoes(uids, thread_->Now());
+  });
+  return ages;
+}
+
 // ------------------------------------------------------------------ control thread
 
 void NodeHost::Touch() {
@@ -263,6 +273,9 @@ void NodeHost::Run(const Command& command, uint64_t now_us) {
         break;
       case CommandKind::kRecordBeats:
         plane_->RecordBeats(command.on);
+        break;
+      case CommandKind::kPlanPings:
+        plane_->PlanPings(command.pings, now_us);
         break;
       case CommandKind::kUnwatch:
         plane_->Unwatch(command.uid, now_us);

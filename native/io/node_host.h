@@ -59,6 +59,7 @@ class NodeHost final : public core::Effects,
   void NoteAwaited(const core::Endpoint& address);
   void SetHeartbeat(const core::HeartbeatOptions& heartbeat);
   void RecordBeats(bool on);
+  void PlanPings(core::PingPlan plan);
   // Replaces the certificates for new connections. The transport must have started with TLS.
   void SetTls(std::shared_ptr<const TlsContext> tls);
   // Ends the connections that began before the last SetTls, except adopted lanes. See `setTls` in transport.ts.
@@ -73,6 +74,7 @@ class NodeHost final : public core::Effects,
   // Closes all sockets without goodbyes, and detaches from the control thread. No command may follow.
   void Abandon();
   std::vector<HostPeer> Peers();
+  std::vector<core::EchoAges> Echoes(const std::vector<core::Uid>& uids);
   const core::Counters& Counters() const { return counters_; }
   EventRing& Ring() { return ring_; }
   // True once after each wake-up that was meant for this transport.
@@ -135,6 +137,7 @@ class NodeHost final : public core::Effects,
     kNoteAwaited,
     kSetHeartbeat,
     kRecordBeats,
+    kPlanPings,
     kSetServerName,
     kClose,
   };
@@ -148,6 +151,7 @@ class NodeHost final : public core::Effects,
     uint32_t dial = 0;
     bool on = false;
     core::HeartbeatOptions heartbeat{};
+    core::PingPlan pings{};
     std::vector<uint8_t> bytes{};
     std::shared_ptr<SendBacklog> backlog{};
   };

@@ -37,6 +37,7 @@ export function createRuntime(supervisor: Supervisor, parts: NodeParts, logger: 
     taskFailed: (source, error) => supervisor.exceptions?.warn(source, error),
     publish: (event) => hub.publish(event),
     sendAtExit: (topic, bytes) => messaging.sendAtExit(topic, bytes),
+    witnessLinks: () => supervisor.current.witnessLinks,
     formation: formationFacts({
       tracker: () => supervisor.current.machine.formation,
       submit: (input) => supervisor.current.submit(input),

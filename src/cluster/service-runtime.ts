@@ -23,6 +23,7 @@ import type { ListenOptions } from '../messaging/registration.js'
 import type { RouterPorts } from '../messaging/routing/ports.js'
 import type { ShutdownHooks } from '../messaging/shutdown/shutdown-sequence.js'
 import type { EventOf, ShellEvent, ShellEventType } from './events/events.js'
+import type { WitnessLinks } from './lifecycle/witness-links.js'
 
 export type { Affiliation }
 
@@ -85,6 +86,8 @@ export interface ServiceRuntime {
   taskFailed?(source: string, error: unknown): void
   /** Sends a message to the other members once this thread can run no more JavaScript, on the open lanes that can. */
   sendAtExit(topic: string, bytes: Uint8Array): void
+  /** Those of the current incarnation. Undefined if its transport cannot echo. */
+  witnessLinks(): WitnessLinks | undefined
   affiliationOf(uid: Uid): Affiliation
   /** The date reported by the member that admitted this node. */
   reportedDate(): ReportedDate | undefined

@@ -268,7 +268,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       acceptOlderSnapshots,
       arbiter,
       failoverAfterMs,
-      hasHeartbeatsOnLoop: options.hasHeartbeatsOnLoop,
+      maxLoopStallMs: options.maxLoopStallMs,
       messageBytesMax,
     })
     const { directory, coordination, units, locks } = this.#services

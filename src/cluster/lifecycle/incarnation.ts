@@ -44,6 +44,7 @@ import {
 } from './driver.js'
 import { JoinDeadline } from './join-deadline.js'
 import { LinkRefs } from './link-refs.js'
+import { WitnessLinks } from './witness-links.js'
 
 export interface NodeIdentity {
   readonly nodeId: string
@@ -117,6 +118,7 @@ export class Incarnation {
   readonly transport: Transport
   readonly endpoints: Endpoints
   readonly detection: DetectionController
+  readonly witnessLinks: WitnessLinks | undefined
   readonly #options: ResolvedOptions
   readonly #parts: IncarnationParts
   readonly #holder: Holder
@@ -162,6 +164,7 @@ export class Incarnation {
     this.#holder = holder
     this.#linkRefs = new LinkRefs(parts.transport)
     const { clock, defer, random, transport } = parts
+    this.witnessLinks = WitnessLinks.of(transport, this.#linkRefs, clock)
     const links = () => this.#linkRefs.layer()
     const emit = (event: MessagingEvent) => holder.hub.publish(withOwnTopic(event))
     this.endpoints = new Endpoints(

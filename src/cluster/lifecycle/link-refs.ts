@@ -1,5 +1,5 @@
 /**
- * Shares the links of one transport between membership and messaging. A link closes when neither needs it.
+ * Shares the links of one transport between membership, messaging and the lease. A link closes when none needs it.
  */
 import { type Address, formatAddress, type Uid } from '../../base/address.js'
 import type { Transport } from '../../transport/transport.js'

@@ -224,6 +224,4 @@ export interface ResolvedOptions
   readonly limitsForming: boolean
   /** True if the user set a heartbeat option that affects the failure detection timeout. */
   readonly isSilenceGiven: boolean
-  /** True if the event loop sends the heartbeats, as on `node:net`. */
-  readonly hasHeartbeatsOnLoop: boolean
 }

@@ -143,7 +143,6 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     compatibilityCheck: reader.optional('compatibilityCheck', oneOf(['enforce', 'warn']), 'enforce'),
     downing,
     transport,
-    hasHeartbeatsOnLoop: onLoop,
     unixSockets: reader.optional('unixSockets', flag, true),
     ...beats,
     dial,

@@ -2,6 +2,7 @@
 
 import type { Address, Uid } from '../../base/address.js'
 import type { Driver } from '../../cluster/lifecycle/driver.js'
+import { LinkRefs } from '../../cluster/lifecycle/link-refs.js'
 import type { ClusterEvent, ClusterState } from '../../membership/model/model.js'
 import type { Transport } from '../../transport/transport.js'
 import type { NodeClock } from './node-clock.js'
@@ -36,6 +37,7 @@ export class SimNode {
   /** Runs the `exit` event of the node's process. */
   atExit: (() => void) | undefined
   driver: Driver | undefined
+  readonly links: LinkRefs
 
   constructor(
     nodeId: string,
@@ -48,6 +50,7 @@ export class SimNode {
     this.nodeId = nodeId
     this.uid = uid
     this.address = address
+    this.links = new LinkRefs(transport)
     this.startedMs = clock.nowMs()
   }
 

@@ -360,7 +360,7 @@ export class Simulation {
   private run(node: SimNode): void {
     const { codec } = this
     const time = this.clockOf(node)
-    const driver = new Driver(node.machine, node.transport, node.transport, codec, time, {
+    const driver = new Driver(node.machine, node.transport, node.links.layer(), codec, time, {
       batch: (apply) => apply(),
       publish: (event) => {
         if (this.options.listener !== undefined) this.options.listener(node, event)

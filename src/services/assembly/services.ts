@@ -73,7 +73,7 @@ export interface ServiceResources {
   readonly arbiter: Arbiter | undefined
   /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
   readonly failoverAfterMs?: number | undefined
-  readonly hasHeartbeatsOnLoop?: boolean | undefined
+  readonly maxLoopStallMs: number
   /** Undefined: the default of that option. */
   readonly messageBytesMax?: number
   /** The simulator compacts changes early, because its states are small. */
@@ -132,7 +132,7 @@ export class Services {
       arbiter,
       arbiterObserver: this.#arbiterAccess,
       failoverAfterMs: resources.failoverAfterMs,
-      hasHeartbeatsOnLoop: resources.hasHeartbeatsOnLoop,
+      maxLoopStallMs: resources.maxLoopStallMs,
       detectionMs,
       onCommitted,
     })

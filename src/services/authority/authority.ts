@@ -47,8 +47,8 @@ export interface AuthorityOptions {
   readonly arbiterObserver?: ArbiterObserver | undefined
   /** The lease time that the user has chosen. */
   readonly failoverAfterMs?: number | undefined
-  /** The event loop sends the heartbeats, so other members take a blocked loop for a failure. */
-  readonly hasHeartbeatsOnLoop?: boolean | undefined
+  /** W3: witnesses keep a lease valid for at most this long. */
+  readonly maxLoopStallMs: number
   /** After how long a silent member is suspected. */
   detectionMs(): number
   /** Called on the coordinator for each committed record. */
@@ -166,9 +166,14 @@ export class Authority {
 
   /** R6. A strategy that never decides leaves the work to an operator, so a short lease would only add aborts. */
   get #hasShortLease(): boolean {
-    const { downing, failoverAfterMs, arbiter, hasHeartbeatsOnLoop } = this.#options
-    if (failoverAfterMs !== undefined || arbiter !== undefined || hasHeartbeatsOnLoop) return false
+    const { downing, failoverAfterMs } = this.#options
+    if (failoverAfterMs !== undefined || !this.#hasEchoes) return false
     return downing.stableAfterMs > 0 && downing.stableAfterMs <= LONG_LEASE_MS
+  }
+
+  /** W1. With an arbiter, no set of members is sure to survive, so none can be the witnesses. */
+  get #hasEchoes(): boolean {
+    return this.#options.arbiter === undefined && this.#options.runtime.witnessLinks() !== undefined
   }
 
   /** The term of the last grant. Undefined once the lease is lost. */
@@ -393,7 +398,8 @@ export class Authority {
   }
 
   #settings(): AuthoritySettings {
-    const { runtime, storage, arbiter, failoverAfterMs, mayForget } = this.#options
+    const { runtime, storage, arbiter, failoverAfterMs, mayForget, maxLoopStallMs } = this.#options
+    const read = (uids: readonly Uid[]) => runtime.witnessLinks()?.read(uids) ?? []
     return {
       rule: this.#rule,
       isDurable: this.#register !== undefined && arbiter === undefined,
@@ -402,6 +408,7 @@ export class Authority {
       lacksMemory: storage === undefined && !mayForget,
       diskPast: () => this.#diskPast(),
       formation: runtime.formation,
+      echoes: this.#hasEchoes ? { limitMs: maxLoopStallMs, read } : undefined,
       leaseMs: () => this.leaseMs,
       longLeaseMs: () => this.#longLeaseMs,
       isIndexBehind: () => storage?.fault !== undefined,

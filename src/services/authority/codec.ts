@@ -34,11 +34,20 @@ import {
   type TableCopies,
   type Voter,
 } from './protocol/record.js'
-import { applyPatch, type PatchItem, patchOf, type RecordPatch } from './protocol/record-patch.js'
+import {
+  applyPatch,
+  type PackedWitnesses,
+  type PatchItem,
+  patchOf,
+  type RecordPatch,
+} from './protocol/record-patch.js'
 
 export const TEXT_LENGTH_MAX = 1024
 
-type BasicRecord = Omit<AuthorityRecord, 'rules' | 'previousRules' | 'holders' | 'revocations' | 'copies'>
+type BasicRecord = Omit<
+  AuthorityRecord,
+  'rules' | 'previousRules' | 'holders' | 'revocations' | 'copies' | 'witnesses'
+>
 
 const { count, flag, oneOf, openObject, optional, uid } = json
 const text = json.textUpTo(TEXT_LENGTH_MAX)
@@ -73,6 +82,7 @@ const packed = json.where(
   (items) => items.reduce((sum, item) => sum + sizeOf(item), 0) <= 2 * CORE_LIMITS.membersMax,
 )
 const rules = oneOf(ISOLATING_RULES, undefined)
+const witnesses = openObject<PackedWitnesses>({ id: text, members: packed, limitMs: count, isSample: flag })
 const patchFields = openObject<RecordPatch>({
   ...header,
   base: optional(stamp),
@@ -84,6 +94,7 @@ const patchFields = openObject<RecordPatch>({
   holders: optional(packed),
   revocations: optional(list(openObject<Revocation>({ uid, term: count, version: count }))),
   copies: optional(openObject<TableCopies>({ term: count, uids: list(uid) })),
+  witnesses: optional(openObject({ leaseMs: count, lists: list(witnesses) })),
 })
 const isConsistentPatch = (one: RecordPatch) =>
   (one.voters === undefined) !== (one.guardedVoters === undefined) &&
@@ -117,6 +128,7 @@ const message = json.either(
     since: count,
     requestedAtMs: json.finite,
     leaseMs: count,
+    witnesses: optional(text),
   }),
   openObject<Prepare>({
     type: oneOf('prepare'),
@@ -150,6 +162,9 @@ const status = openObject<Status>({
   isRetiring: optional(flag),
   quietMs: optional(count),
   hasFastFailover: optional(flag),
+  hasEchoes: optional(flag),
+  silent: optional(list(uid)),
+  witnesses: optional(text),
 })
 
 /** A `dataDir` can be reused under another cluster name. Its state then does not apply. */

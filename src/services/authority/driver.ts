@@ -60,11 +60,8 @@ export class AuthorityDriver {
   /** F5: undefined unless this process has started with a record, and with new seeds. */
   readonly #absentVoters: AbsentVoters | undefined
   readonly #replies = new Map<number, (bytes: Uint8Array | undefined) => void>()
-  /**
-   * The members to which a call that must not overlap is in flight (see `#send`), and whether another one was
-   * withheld meanwhile.
-   */
-  readonly #exclusiveCalls = new Map<Uid, boolean>()
+  /** The calls in flight that must not overlap (see `#send`), and whether another one was withheld meanwhile. */
+  readonly #exclusiveCalls = new Map<Uid, { readonly blocksUntilMs: number; hasWithheld: boolean }>()
   #lastTicket = 0
   #inputs: AuthorityInput[] = []
   #isStepQueued = false
@@ -166,6 +163,8 @@ export class AuthorityDriver {
       case 'reply':
         this.#replies.get(effect.ticket)?.(effect.status && encode(effect.status))
         return void this.#replies.delete(effect.ticket)
+      case 'ping':
+        return this.parts.runtime.witnessLinks()?.ping(effect.witnesses, effect.fromMs, effect.intervalMs)
       case 'store':
         // The storage reports its own faults.
         this.#writing = this.parts.store(effect.state).then(
@@ -196,7 +195,10 @@ export class AuthorityDriver {
     }
   }
 
-  /** Only a missing handler is reported. The machine repeats calls that are not answered. */
+  /**
+   * Only a missing handler is reported. The machine repeats calls that are not answered, but a late answer counts for
+   * as long as a lease can last.
+   */
   #send(to: Uid, message: Message): void {
     const { runtime, topic } = this.parts
     const encoded = encodedOnce(message)
@@ -205,23 +207,27 @@ export class AuthorityDriver {
     const mustNotOverlap =
       isLarge ||
       (message.type === 'prepare' && runtime.cluster.state.members.length > sizesOf(runtime).densePeersMax)
-    if (mustNotOverlap && this.#exclusiveCalls.has(to)) return void this.#exclusiveCalls.set(to, true)
-    if (mustNotOverlap) this.#exclusiveCalls.set(to, false)
-    // Liveness: such a call blocks the next one, and if it is lost it must be repeated well within one lease.
-    const timeoutMs = Math.ceil(this.machine.leaseMs / (mustNotOverlap ? 2 : 1))
+    const [earlier, nowMs] = [this.#exclusiveCalls.get(to), runtime.clock.nowMs()]
+    if (mustNotOverlap && earlier !== undefined && nowMs < earlier.blocksUntilMs) {
+      earlier.hasWithheld = true
+      return
+    }
+    // Liveness: if such a call is lost, it must be repeated well within one lease.
+    const call = { blocksUntilMs: nowMs + this.machine.leaseMs / 2, hasWithheld: false }
+    if (mustNotOverlap) this.#exclusiveCalls.set(to, call)
+    const unblock = () => this.#exclusiveCalls.get(to) === call && this.#exclusiveCalls.delete(to)
     // As plain JSON, a record of 400 voters would open a large lane to every member.
     const payload = isLarge ? compressedOnce(encoded) : encoded
-    runtime.cluster.request({ uid: to }, topic, payload, { timeoutMs }).then(
+    runtime.cluster.request({ uid: to }, topic, payload, { timeoutMs: this.machine.limitMs }).then(
       (bytes) => {
-        const wasCallWithheld = mustNotOverlap && this.#exclusiveCalls.get(to) === true
-        if (mustNotOverlap) this.#exclusiveCalls.delete(to)
+        unblock()
         const status = decodeStatus(bytes)
         if (status !== undefined) this.#submitBatched({ type: 'status', from: to, status })
         // The machine awaits an answer to the withheld call, so make it call again.
-        if (wasCallWithheld) void this.receive(to, { type: 'wake' })
+        if (call.hasWithheld) void this.receive(to, { type: 'wake' })
       },
       (error) => {
-        if (mustNotOverlap) this.#exclusiveCalls.delete(to)
+        unblock()
         if (isSkeinError(error) && error.code === 'ERR_SKEIN_NO_HANDLER')
           this.submit({ type: 'unsupported', from: to })
       },

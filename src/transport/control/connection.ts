@@ -78,12 +78,15 @@ export class Connection {
   lastBeatMs = Number.NEGATIVE_INFINITY
   beatSequence = 0
   messageSequence = 0
+  /** When the unanswered ping was sent. */
+  pingedAtMs: number | undefined
 
   private queuedTotal = 0
   private writtenTotal = 0
-  /** Stream offsets at which the last heartbeat and the last echo end. */
+  /** Stream offsets at which the last heartbeat, echo and pong end. */
   private beatEnd = 0
   private echoEnd = 0
+  private pongEnd = 0
 
   constructor(
     readonly id: ConnectionId,
@@ -108,6 +111,10 @@ export class Connection {
     return this.echoEnd > this.writtenTotal
   }
 
+  get hasUnsentPong(): boolean {
+    return this.pongEnd > this.writtenTotal
+  }
+
   noteQueued(bytes: number): void {
     this.queuedTotal += bytes
   }
@@ -122,6 +129,10 @@ export class Connection {
 
   noteEchoQueued(): void {
     this.echoEnd = this.queuedTotal
+  }
+
+  notePongQueued(): void {
+    this.pongEnd = this.queuedTotal
   }
 }
 

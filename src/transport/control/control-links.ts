@@ -25,6 +25,7 @@ import { type Connection, compareLinks, peerHello } from './connection.js'
 import type { ConnectionTable } from './connection-table.js'
 import type { Dialler } from './dialler.js'
 import { DIAL_MAX, type PeerRecord, type PeerTable } from './peers.js'
+import type { Pings } from './pings.js'
 import type { PlaneContext } from './plane-context.js'
 import type { Watcher } from './watcher.js'
 
@@ -38,6 +39,7 @@ export class ControlLinks {
     private readonly dialler: Dialler,
     private readonly watcher: Watcher,
     private readonly beats: Beats,
+    private readonly pings: Pings,
     private readonly connections: ConnectionTable,
   ) {}
 
@@ -144,6 +146,12 @@ export class ControlLinks {
         return this.onHeartbeat(connection, frame)
       case FrameKind.echo:
         return this.onEcho(connection, frame)
+      case FrameKind.ping:
+        this.pings.onPing(connection)
+        return 'ok'
+      case FrameKind.pong:
+        this.pings.onPong(connection)
+        return 'ok'
       case FrameKind.watch:
         return this.onWatch(connection, frame)
       case FrameKind.quarantined:

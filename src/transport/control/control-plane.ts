@@ -8,6 +8,7 @@
  */
 import type { Address, Uid } from '../../base/address.js'
 import { encodeFrame, FRAME_OVERHEAD_BYTES, FrameKind, GoodbyeReason } from '../../wire/frame.js'
+import type { EchoAges } from '../echoes.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { PeerStatus, QuarantineReason, SendResult, TransportCounters } from '../transport.js'
 import { Beats } from './beats.js'
@@ -19,6 +20,7 @@ import { Handshake } from './handshake.js'
 import { type ConnectionId, DialPriority, type Effect, type Input } from './io.js'
 import { Lanes } from './lanes.js'
 import { type PeerRecord, PeerTable } from './peers.js'
+import { Pings } from './pings.js'
 import { type ControlPlaneOptions, PlaneContext } from './plane-context.js'
 import { SocketInputs } from './socket-inputs.js'
 import { detectionOf } from './watch.js'
@@ -31,6 +33,7 @@ export class ControlPlane implements ControlEngine {
   private readonly peerTable: PeerTable
   private readonly dialler: Dialler
   private readonly watcher: Watcher
+  private readonly pings: Pings
   private readonly links: ControlLinks
   private readonly lanes: Lanes
   private readonly handshake: Handshake
@@ -51,12 +54,14 @@ export class ControlPlane implements ControlEngine {
       this.watcher.onGone(watch),
     )
     this.watcher = new Watcher(context, this.dialler)
+    this.pings = new Pings(context, this.peerTable)
     this.links = new ControlLinks(
       context,
       this.peerTable,
       this.dialler,
       this.watcher,
       new Beats(context),
+      this.pings,
       this.connections,
     )
     this.lanes = new Lanes(context, this.peerTable, this.connections)
@@ -146,6 +151,10 @@ export class ControlPlane implements ControlEngine {
           context.heartbeat.intervalMs,
         ),
       )
+  }
+
+  echoes(uids: readonly Uid[], nowMs: number): readonly EchoAges[] {
+    return uids.map((uid) => this.pings.agesOf(uid, nowMs))
   }
 
   counters(): TransportCounters {
@@ -250,6 +259,8 @@ export class ControlPlane implements ControlEngine {
       case 'recordBeats':
         this.context.recordsBeats = input.on
         return
+      case 'planPings':
+        return this.pings.plan(input.plan)
       case 'shutdown':
         return this.onShutdown()
       case 'accepted':

@@ -5,6 +5,7 @@
  */
 
 import type { Address, Uid } from '../../base/address.js'
+import type { EchoAges } from '../echoes.js'
 import type { LaneSocket } from '../lane-socket.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type { PeerCertificate } from '../peer-certificate.js'
@@ -143,6 +144,10 @@ export class ControlDriver {
 
   peers(): readonly PeerStatus[] {
     return this.engine.peers(this.ports.nowMs())
+  }
+
+  echoes(uids: readonly Uid[]): readonly EchoAges[] {
+    return this.engine.echoes(uids, this.ports.nowMs())
   }
 
   counters(): TransportCounters {

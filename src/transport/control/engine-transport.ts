@@ -1,5 +1,6 @@
 /** Base class of the `net` and `memory` transports. Forwards every command to a `ControlDriver`. */
 import { type Address, NO_UID, type Uid } from '../../base/address.js'
+import type { EchoAges, Echoing, PingPlan } from '../echoes.js'
 import type {
   HeartbeatOptions,
   LaneName,
@@ -12,7 +13,7 @@ import type {
 } from '../transport.js'
 import type { ControlDriver, EventSink } from './driver.js'
 
-export abstract class EngineTransport implements Transport {
+export abstract class EngineTransport implements Transport, Echoing {
   abstract readonly kind: TransportKind
   abstract readonly reportsStalls: boolean
   protected abstract readonly driver: ControlDriver
@@ -67,6 +68,14 @@ export abstract class EngineTransport implements Transport {
 
   recordBeats(on: boolean): void {
     this.driver.recordBeats(on)
+  }
+
+  planPings(plan: PingPlan): void {
+    this.driver.command({ type: 'planPings', plan })
+  }
+
+  echoes(uids: readonly Uid[]): readonly EchoAges[] {
+    return this.driver.echoes(uids)
   }
 
   drain(): void {

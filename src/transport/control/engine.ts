@@ -5,6 +5,7 @@
 import type { Uid } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import { FRAME_HEADER_BYTES } from '../../wire/frame.js'
+import type { EchoAges } from '../echoes.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import type { PeerStatus, SendResult, TransportCounters } from '../transport.js'
 import type { ConnectionId, Effect, Input } from './io.js'
@@ -47,5 +48,6 @@ export interface ControlEngine {
   noteRemoved?(uid: Uid): void
   /** Watched and linked peers, ordered by uid. */
   peers(nowMs: number): readonly PeerStatus[]
+  echoes(uids: readonly Uid[], nowMs: number): readonly EchoAges[]
   counters(): TransportCounters
 }

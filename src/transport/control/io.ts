@@ -2,7 +2,9 @@
  * The inputs and effects of a `ControlEngine`, as plain data. An adapter (the `net` or `memory` transport)
  * turns socket events, a timer and `Transport` commands into inputs, and applies the effects in order.
  */
+
 import type { Address, Uid } from '../../base/address.js'
+import type { PingPlan } from '../echoes.js'
 import type {
   BadInputReason,
   HeartbeatOptions,
@@ -79,6 +81,7 @@ export type Input =
   | { readonly type: 'quarantine'; readonly uid: Uid; readonly reason: QuarantineReason }
   | { readonly type: 'setHeartbeat'; readonly heartbeat: HeartbeatOptions }
   | { readonly type: 'recordBeats'; readonly on: boolean }
+  | { readonly type: 'planPings'; readonly plan: PingPlan }
   /** Undelivered messages exceed `inboxBytesMax`. Closes the link to this peer. */
   | { readonly type: 'inboxFull'; readonly uid: Uid }
   /** Sends a goodbye on every link and stops all events. Complete when no connection is left. */

@@ -32,6 +32,10 @@ export class PeerRecord {
   isObsolete = false
   loopAgeMs = 0
   rttMs = Number.NaN
+  /** The times of `EchoAges`. */
+  echoedAtMs = Number.NEGATIVE_INFINITY
+  runSinceMs = Number.NEGATIVE_INFINITY
+  answeredAtMs = Number.NEGATIVE_INFINITY
 
   constructor(
     readonly uid: Uid,
@@ -54,6 +58,8 @@ export function nextDial(dialMax: number): number {
 }
 
 export class PeerTable {
+  /** Safety: the last echo to any evicted peer. A witness must not take such a peer for silent. */
+  forgottenAnswerAtMs = Number.NEGATIVE_INFINITY
   private readonly peers = new Map<Uid, PeerRecord>()
   /** Peers that are neither linked nor watched, oldest first. Only these are evicted. */
   private readonly inactive = new Map<Uid, PeerRecord>()
@@ -147,15 +153,17 @@ export class PeerTable {
   private updateInactive(peer: PeerRecord): void {
     this.inactive.delete(peer.uid)
     if (peer.link !== undefined || peer.watch !== undefined) return
-    if (peer.isObsolete) {
-      this.peers.delete(peer.uid)
-      return
-    }
+    if (peer.isObsolete) return this.evict(peer)
     this.inactive.set(peer.uid, peer)
     if (this.inactive.size <= CONTROL_LINK_LIMITS.pairsMax) return
-    const { uid, wasEverLinked } = this.inactive.values().next().value!
+    const oldest = this.inactive.values().next().value!
+    this.evict(oldest)
+    if (oldest.wasEverLinked) this.onceLinked.add(oldest.uid)
+  }
+
+  private evict({ uid, answeredAtMs }: PeerRecord): void {
     this.inactive.delete(uid)
     this.peers.delete(uid)
-    if (wasEverLinked) this.onceLinked.add(uid)
+    this.forgottenAnswerAtMs = Math.max(this.forgottenAnswerAtMs, answeredAtMs)
   }
 }

@@ -6,6 +6,7 @@ import type { Address, Uid } from '../../base/address.js'
 import { createCounters } from '../control/counters.js'
 import { type ControlEngine, checkMessage } from '../control/engine.js'
 import type { ConnectionId, Effect, Input } from '../control/io.js'
+import type { EchoAges } from '../echoes.js'
 import { NATIVE_LIMITS } from '../limits.js'
 import type { PeerStatus, SendResult, TransportCounters, TransportOptions } from '../transport.js'
 import type { NativeControlPlane, NativeLog, NativeOptions } from './addon.js'
@@ -96,6 +97,10 @@ export class NativePlane implements ControlEngine {
     return this.closing ? [] : (this.plane?.peers(toUs(nowMs)) ?? [])
   }
 
+  echoes(uids: readonly Uid[], nowMs: number): readonly EchoAges[] {
+    return this.plane?.echoes(uids, toUs(nowMs)) ?? []
+  }
+
   counters(): TransportCounters {
     const counters = this.plane?.counters() ?? createCounters()
     counters['quarantinedFramesDropped']! += this.quarantinedFrames
@@ -152,6 +157,8 @@ function callPlane(plane: NativeControlPlane, input: Input, nowUs: number): Nati
       return plane.setHeartbeat(input.heartbeat, nowUs)
     case 'recordBeats':
       return void plane.recordBeats(input.on)
+    case 'planPings':
+      return plane.planPings(input.plan, nowUs)
     case 'started':
     // The C++ plane bounds its own inbox, and the simulation has no TLS.
     case 'inboxFull':

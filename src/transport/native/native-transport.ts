@@ -9,6 +9,7 @@ import { SkeinError } from '../../base/errors.js'
 import { BadTlsOption } from '../bad-tls-option.js'
 import { cannotListen } from '../cannot-listen.js'
 import { checkMessage } from '../control/engine.js'
+import type { EchoAges, Echoing, PingPlan } from '../echoes.js'
 import { NATIVE_LIMITS, TRANSPORT_LIMITS, UNIX_LIMITS } from '../limits.js'
 import { requireTls } from '../option-checks.js'
 import { OwnCertificate } from '../own-certificate.js'
@@ -42,7 +43,7 @@ export function createNativeTransport(options: TransportOptions): Transport {
   return new NativeTransport(options)
 }
 
-class NativeTransport implements Transport {
+class NativeTransport implements Transport, Echoing {
   readonly kind = 'native'
   readonly reportsStalls = true
   private readonly native: NativeHandle
@@ -156,6 +157,14 @@ class NativeTransport implements Transport {
 
   recordBeats(on: boolean): void {
     this.command(() => this.native.recordBeats(on))
+  }
+
+  planPings(plan: PingPlan): void {
+    this.command(() => this.native.planPings(plan))
+  }
+
+  echoes(uids: readonly Uid[]): readonly EchoAges[] {
+    return this.native.echoes(uids)
   }
 
   drain(): void {

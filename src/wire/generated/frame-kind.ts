@@ -11,5 +11,7 @@ export enum FrameKind {
   watch = 7,
   message = 8,
   quarantined = 9,
-  goodbye = 10
+  goodbye = 10,
+  ping = 11,
+  pong = 12
 }

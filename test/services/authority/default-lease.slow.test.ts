@@ -248,13 +248,3 @@ test.each<[string, number, () => TestClusterOptions]>([
   await test.advance(30_000)
   expect(leaseMsOf(test.nodes[0])).toBeCloseTo(leaseMs, -1)
 })
-
-test('the lease is long while two members vote, and short again with three', async () => {
-  await using test = await testCluster(2)
-  await test.advanceUntil(test.nodes[0].lock('report'))
-  await test.advance(21_000)
-  expect(leaseMsOf(test.nodes[0])).toBe(20_000)
-  await test.add()
-  await test.advance(22_000)
-  expect(leaseMsOf(test.nodes[0])).toBe(4600)
-})

@@ -4,9 +4,16 @@ import { HeldLease } from '../../../src/services/authority/protocol/held-lease.j
 
 /** The process pauses from just after 100 ms until 4500 ms. */
 function paused(leaseMs: number) {
-  const lease = new HeldLease(() => {})
+  const lease = new HeldLease(
+    () => {},
+    () => Number.NEGATIVE_INFINITY,
+  )
   const grant = (requestedAtMs: number, nowMs: number) =>
-    lease.receive({ type: 'grant', history: 'one', term: 1, since: 1, requestedAtMs, leaseMs }, nowMs)
+    lease.receive(
+      { type: 'grant', history: 'one', term: 1, since: 1, requestedAtMs, leaseMs },
+      undefined,
+      nowMs,
+    )
   grant(0, 0)
   lease.awaitRenewal(4500)
   return { lease, grant }

@@ -18,6 +18,8 @@ const SETTINGS: Omit<AuthoritySettings, 'leaseMs' | 'longLeaseMs' | 'hasFastFail
   hasArbiter: false,
   isIndexBehind: () => false,
   lacksMemory: false,
+  // The witnesses keep no lease.
+  echoes: { limitMs: 0, read: () => [] },
   diskPast: () => ({}),
   formation: {
     firstStart: () => ({ isAllowed: true, missingSeeds: [], isForced: false }),

@@ -1,8 +1,8 @@
 /**
  * The pure machine against an adversary. Each node is shown arbitrary members, as if every verdict of the
  * failure detector could be wrong. Messages are lost, repeated and reordered. Nodes pause, and crash before
- * a sync, and change their lease time. The seed decides on fast failover, on volatile voters, and on a stored
- * record under the basic rules.
+ * a sync, and change their lease time. The seed decides on fast failover, on witnesses, on volatile voters, and on a
+ * stored record under the basic rules.
  */
 import { expect, test } from 'vitest'
 import { createRandom } from '../../../src/base/time/random.js'
@@ -27,9 +27,11 @@ import {
   compareRecords,
   holdersOf,
 } from '../../../src/services/authority/protocol/record.js'
+import { ECHO_MS } from '../../../src/transport/echoes.js'
 import { uidOf } from '../../support/members.js'
 
 const LEASE_MS = 1000
+const LIMIT_MS = 2 * ECHO_MS
 
 interface Host {
   readonly index: number
@@ -45,6 +47,20 @@ interface Host {
   self: Member
   machine: AuthorityMachine
   timer?: { cancel(): void }
+  thread: ControlThread
+}
+
+/** What a control thread keeps (W2), on its host's clock. It runs during the host's pauses. */
+class ControlThread {
+  plan: Extract<AuthorityEffect, { type: 'ping' }> | undefined
+  readonly #peers = new Map<string, { echoedAtMs: number; runSinceMs: number; answeredAtMs: number }>()
+
+  peer(uid: string) {
+    const never = Number.NEGATIVE_INFINITY
+    if (!this.#peers.has(uid))
+      this.#peers.set(uid, { echoedAtMs: never, runSinceMs: never, answeredAtMs: never })
+    return this.#peers.get(uid)!
+  }
 }
 
 class World {
@@ -56,6 +72,10 @@ class World {
   isHostile = false
   /** Each increment changes the lease time that the nodes ask for. */
   retunes = 0
+  /** The hosts whose pings are lost. */
+  muted: readonly Host[] = []
+  /** How often echoes kept a lease beyond its grant. */
+  witnessedSteps = 0
   #incarnations = 0
   readonly #callers: { readonly host: Host; readonly machine: AuthorityMachine }[] = []
   readonly #coordinators = new Map<number, string>()
@@ -76,6 +96,29 @@ class World {
       const rate = 1 + 0.019 * this.random()
       return { index, isDurable, disk, rate, ...this.#process({ index, isDurable, disk }) }
     })
+    this.#ping()
+  }
+
+  #ping(): void {
+    const timeAt = ({ rate }: Host) => this.clock.nowMs() * rate
+    for (const host of this.hosts) {
+      const [{ thread, self, machine }, sentAtMs] = [host, timeAt(host)]
+      if (thread.plan === undefined || sentAtMs < thread.plan.fromMs || this.muted.includes(host)) continue
+      const onEcho = (uid: string) => {
+        const peer = thread.peer(uid)
+        if (timeAt(host) >= peer.echoedAtMs + ECHO_MS) peer.runSinceMs = timeAt(host)
+        peer.echoedAtMs = Math.max(peer.echoedAtMs, sentAtMs)
+      }
+      for (const witness of this.hosts.filter((one) =>
+        thread.plan!.witnesses.some(({ uid }) => uid === one.self.uid),
+      ))
+        this.#later(witness, () => {
+          const { uid } = witness.self
+          witness.thread.peer(self.uid).answeredAtMs = timeAt(witness)
+          this.#later(host, () => onEcho(uid), machine)
+        })
+    }
+    this.clock.schedule(LEASE_MS / 2, () => this.#ping())
   }
 
   /** Restarts all nodes from files that have only the basic layer of their record, like those of release 0.3.0. */
@@ -106,7 +149,16 @@ class World {
 
   #process({ index, isDurable, disk }: Pick<Host, 'index' | 'isDurable' | 'disk'>) {
     const upNumber = ++this.#incarnations
+    const thread = new ControlThread()
+    const read = (uids: readonly string[]) =>
+      uids.map((uid) => {
+        const { answeredAtMs, ...echo } = thread.peer(uid)
+        return { ...echo, answeredMs: this.clock.nowMs() * this.hosts[index]!.rate - answeredAtMs }
+      })
+    // In every sixth seed the members differ, as during an upgrade (W6).
+    const hasEchoes = this.seed % 6 !== 1 && (this.seed % 6 !== 2 || upNumber % 7 !== 0)
     const settings: AuthoritySettings = {
+      echoes: hasEchoes ? { limitMs: LIMIT_MS, read } : undefined,
       rule: MAJORITY,
       isDurable,
       hasArbiter: false,
@@ -143,6 +195,7 @@ class World {
     return {
       self,
       machine: new AuthorityMachine(settings, decodeState(disk)!),
+      thread,
       pausedUntilMs: 0,
       mustAbort: false,
     }
@@ -163,10 +216,13 @@ class World {
       const { nodeId, uid } = one.self
       if (!holders.includes(uid)) one.mustAbort ||= one.machine.follower.lease.abortAtMs !== undefined
       if (!this.hasLease(one)) continue
+      const { requestedAtMs, leaseMs } = one.machine.follower.lease.grant!
+      const isWitnessed = this.clock.nowMs() * one.rate > requestedAtMs + leaseMs
+      this.witnessedSteps += Number(isWitnessed)
       if (!holders.includes(uid))
         this.faults.push(`${nodeId} has a lease, but is no holder in the newest record`)
       else if (one.mustAbort) this.faults.push(`${nodeId} was dropped, and resumes its work`)
-      else if (one.machine.follower.lease.grant!.leaseMs > this.#newest!.leaseMs)
+      else if (!isWitnessed && leaseMs > this.#newest!.leaseMs)
         this.faults.push(`${nodeId} has a lease that is longer than the newest record allows`)
     }
   }
@@ -216,6 +272,7 @@ class World {
           isCopied: !this.isHostile || this.random() < 0.7,
         }),
       )
+    else if (effect.type === 'ping') host.thread.plan = effect
     else if (effect.type === 'committed') this.#committed(from, effect.record)
     else if (effect.type === 'leaseLost') host.mustAbort = false
   }
@@ -239,6 +296,7 @@ const SEEDS = Number(process.env['SKEIN_AUTHORITY_SEEDS'] ?? 15)
 
 test('every lease holder is in the newest record, there is one history, and all get leases again', () => {
   const commits: AuthorityRecord[] = []
+  let witnessedSteps = 0
   for (let seed = 1; seed <= SEEDS; seed++) {
     const world = new World(seed)
     const { hosts, random, clock } = world
@@ -261,7 +319,8 @@ test('every lease holder is in the newest record, there is one history, and all 
       if (random() < 0.5) world.retunes += 1
       const [side, listed] = [hosts.filter(() => random() < 0.6), hosts.filter(() => random() < 0.5)]
       for (const host of side) world.show(host, side, listed)
-      clock.runFor(random() ** 3 * 4 * LEASE_MS)
+      if (random() < 0.3) world.muted = hosts.filter(() => random() < 0.4)
+      clock.runFor(random() ** 4 * 1.5 * LIMIT_MS)
     }
     world.isHostile = false
     for (const host of hosts) host.diskFault = undefined
@@ -269,12 +328,15 @@ test('every lease holder is in the newest record, there is one history, and all 
     expect(world.faults.slice(0, 1), `seed ${seed}`).toEqual([])
     expect(new Set(world.commits.map(({ history }) => history.id)).size, `seed ${seed}`).toBe(1)
     commits.push(...world.commits)
+    witnessedSteps += world.witnessedSteps
   }
+  expect(witnessedSteps).toBeGreaterThan(0)
   const reached = {
     'a voter is dropped': ({ voters, previous = [] }: AuthorityRecord) => voters.length < previous.length,
     'a holder is revoked': ({ revocations }: AuthorityRecord) => revocations !== undefined,
     'a holder has no vote': ({ voters, holders = [] }: AuthorityRecord) => holders.length > voters.length,
     'a voter has no lease': ({ voters, holders = voters }: AuthorityRecord) => holders.length < voters.length,
+    'the witnesses change': ({ witnesses = [] }: AuthorityRecord) => witnesses.length > 1,
     'the rules change': ({ previous, rules, previousRules }: AuthorityRecord) =>
       previous && rules !== previousRules,
   }

@@ -28,7 +28,7 @@ test.each([
   const times = new RevocationTimes()
   times.note(revokedIn(2, 1), 0)
   times.note(record, atMs)
-  const grants = new LeaseGrants(FIRST_COMMIT_BOUND_MS, times)
+  const grants = new LeaseGrants(0, FIRST_COMMIT_BOUND_MS, times)
   grants.setRecords(record, record)
   expect([grants.expiresAtMs('x'), grants.expiresAtMs('unrevoked')]).toEqual([
     endsAtMs,

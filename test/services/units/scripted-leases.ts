@@ -20,7 +20,7 @@ export class ScriptedLeases extends Authority {
   constructor(private readonly node: ScriptedNode) {
     const { runtime, directory } = node
     const given = { clusterName: 'test', downing: manual(), storage: undefined, mayForget: true }
-    super({ runtime, directory, detectionMs: () => 0, formerNodeIds: () => [], ...given })
+    super({ runtime, directory, detectionMs: () => 0, formerNodeIds: () => [], maxLoopStallMs: 0, ...given })
   }
 
   override attach(user: LeaseUser): void {

@@ -214,6 +214,7 @@ export class ScriptedNode implements ServiceCluster {
     dateMs: () => Date.now(),
     publish: (event) => void this.events.push(event),
     sendAtExit: () => {},
+    witnessLinks: () => undefined,
     affiliationOf: (uid) => this.affiliationOf(uid),
     reportedDate: () => undefined,
     flow: this.topics.flow,

@@ -13,6 +13,7 @@ import { laneStreamContract } from './lane-stream-contract.js'
 import { lifecycleContract } from './lifecycle-contract.js'
 import { linkContract } from './link-contract.js'
 import { messageContract } from './message-contract.js'
+import { pingContract } from './ping-contract.js'
 import { refusalContract } from './refusal-contract.js'
 import { refusalProofContract } from './refusal-proof-contract.js'
 import { watchContract } from './watch-contract.js'
@@ -53,6 +54,7 @@ export function transportContract(name: string, makeHarness: () => Harness): voi
       refusalContract,
       refusalProofContract,
       watchContract,
+      pingContract,
       badInputContract,
       laneContract,
       laneStreamContract,

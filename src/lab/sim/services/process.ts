@@ -5,6 +5,7 @@
 import { silenceOf } from '../../../cluster/detection/targets.js'
 import type { EventOf } from '../../../cluster/events/events.js'
 import type { Arbiter } from '../../../cluster/lease/arbiter.js'
+import { WitnessLinks } from '../../../cluster/lifecycle/witness-links.js'
 import { RUNTIME_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { formationFacts } from '../../../membership/founding/formation-facts.js'
@@ -82,6 +83,7 @@ export class SimProcess {
       compactBytesMin: COMPACT_BYTES,
       arbiter: connectArbiter(this),
       failoverAfterMs: all.plan.settings.failoverAfterMs || undefined,
+      maxLoopStallMs: all.plan.settings.maxLoopStallMs,
       onCommitted: (record) => all.notify((rule) => rule.committed?.(this, record)),
     })
     this.directory = this.services.directory
@@ -147,6 +149,7 @@ export class SimProcess {
 
   private runtimeOf(member: SimulatedMember): ServiceRuntime {
     const { sim, random } = this.all
+    const witnessLinks = WitnessLinks.of(member.node.transport, member.node.links, member.clock)
     return {
       cluster: member,
       reach: DIRECT,
@@ -164,6 +167,7 @@ export class SimProcess {
       sendAtExit: (topic, bytes) => {
         for (const to of member.state.members) if (to.uid !== member.node.uid) member.send(to, topic, bytes)
       },
+      witnessLinks: () => witnessLinks,
       reportedDate: () => member.node.machine.reportedDate(),
       dateMs: () => this.all.fleet.dateOf(member.node),
       flow: new TopicTable().flow,

@@ -17,6 +17,7 @@ import { firstVoters, mayBecomeHolder, voterOf } from './reconfiguration.js'
 import { type AuthorityRecord, type HistoryReason, ISOLATING_RULES, nextVoterId, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
 import { expiryMs, renewalMs } from './timing.js'
+import { WitnessKeeper } from './witnesses.js'
 
 export interface Victory {
   /** The first record of the term. */
@@ -256,5 +257,6 @@ function firstRecord(
     .map((peer) => voterOf(peer, term, peer.status.stamp && nextVoterId(peer.status.id)))
   if (holders.length === 0) return undefined
   const voters = firstVoters(holders, context)
-  return { record: { history, term, version: 0, leaseMs, voters, rules: ISOLATING_RULES, holders } }
+  const record = { history, term, version: 0, leaseMs, voters, rules: ISOLATING_RULES, holders } as const
+  return { record: new WitnessKeeper().withNewest(context, record, `${term}.0`) }
 }

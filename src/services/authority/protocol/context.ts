@@ -20,6 +20,8 @@ export interface Context {
   readonly leaseMs: number
   /** The lease time without R6. Waits for disks and reports follow it, because a short lease makes no disk faster. */
   readonly longLeaseMs: number
+  /** The longer of that and the time for which witnesses can keep a lease. A slow quorum gets this long. */
+  readonly limitMs: number
   readonly retryMs: number
   /** V2: the cluster loses its quorum unless a change of voters ends before the leavers exit. */
   readonly isQuorumAtRisk: boolean

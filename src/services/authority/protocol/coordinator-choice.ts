@@ -1,8 +1,8 @@
 /**
  * Chooses the member that this node follows as its coordinator:
  * - by default the oldest reachable member (A1);
- * - but the incumbent while it is up, reachable and keeps calling, even if an older member recovers (R3);
- * - with fast failover, another member while the incumbent's renewal of this node's lease is overdue (R4);
+ * - but the incumbent while it is up, is not unreachable and keeps calling, even if an older member recovers (R3);
+ * - with fast failover, another member while neither the incumbent nor the witnesses renew this node's lease (R4);
  * - never a member that lacks the arbiter, unless no other can serve (X2).
  *
  * Rule numbers refer to docs/internals/rules.md.
@@ -59,6 +59,13 @@ export class CoordinatorChoice {
     this.#candidates.clear()
   }
 
+  /** R4: echoes that extend the lease count as a renewal. Their pings were sent at `atMs`, as a request would be. */
+  echoed(atMs: number): void {
+    const grantor = this.#grantor
+    if (grantor !== undefined && atMs + renewalMs(grantor.leaseMs) > grantor.atMs)
+      this.granted(grantor.uid, grantor.leaseMs, atMs + renewalMs(grantor.leaseMs))
+  }
+
   /** When R4 may next change the choice. */
   nextTurnAtMs(nowMs: number): number {
     const grantor = this.#grantor
@@ -76,7 +83,7 @@ export class CoordinatorChoice {
     if (grantor?.uid === uid && turnOf(grantor, nowMs) >= 0 && nowMs < grantor.atMs + grantor.leaseMs)
       return this.#successorOf(uid, turnOf(grantor, nowMs)) ?? this.#oldest
     const incumbent = nowMs < untilMs ? memberByUid(this.#members, uid) : undefined
-    return incumbent?.status === 'up' && incumbent.reachability === 'reachable' ? uid : this.#oldest
+    return incumbent?.status === 'up' && incumbent.reachability !== 'unreachable' ? uid : this.#oldest
   }
 
   /**

@@ -2,7 +2,7 @@
  * The elected coordinator of one term: it commits records and grants leases (A3, A5). It sends its record to
  * all members in numbered rounds, and their answers are both votes and lease requests. `NextRecord` decides
  * what it writes, and `LeaseGrants` which members get a lease. Its term ends if it sees a higher one, loses
- * its quorum, or is not confirmed for one long lease. Rule numbers refer to docs/internals/rules.md.
+ * its quorum, or is not confirmed for as long as a lease can last. Rule numbers refer to docs/internals/rules.md.
  */
 import type { ArbiterLink } from './arbiter-link.js'
 import type { Victory } from './candidate.js'
@@ -61,14 +61,14 @@ export class Coordinator {
   #wantedLeaseMs: number
 
   constructor(
-    { peers, nowMs, leaseMs, longLeaseMs }: Context,
+    { peers, nowMs, leaseMs, limitMs }: Context,
     private readonly victory: Victory,
   ) {
     this.#record = victory.record
     this.#bases = victory.base === undefined ? [] : [victory.base]
     this.#firstRound = this.#recordRound = ++peers.round
     this.#roundAtMs = nowMs
-    this.#confirmedUntilMs = nowMs + longLeaseMs
+    this.#confirmedUntilMs = nowMs + limitMs
     this.#wantedLeaseMs = leaseMs
     const others = this.#otherHistories(peers.recordsInReach())
     this.#losers = others.map(({ history }) => history.id)
@@ -161,8 +161,9 @@ export class Coordinator {
     if (this.committed === record || !this.#isAccepted(context, answered)) return
     this.committed = record
     // A6, R5: every lease of an earlier term was requested at least `quietMs` before now.
-    const waitMs = Math.max(0, expiryMs(record.leaseMs) - (this.victory.quietMs ?? 0))
-    this.#grants ??= new LeaseGrants(context.nowMs + waitMs, context.revocationTimes)
+    const earlierByMs = context.nowMs - (this.victory.quietMs ?? 0)
+    const expireAtMs = Math.max(context.nowMs, earlierByMs + expiryMs(record.leaseMs))
+    this.#grants ??= new LeaseGrants(earlierByMs, expireAtMs, context.revocationTimes)
     this.#grants.setRecords(record, record)
     this.#next.committed(record)
     context.emit({ type: 'committed', record })
@@ -192,7 +193,7 @@ export class Coordinator {
         ? arbiter.writtenRound >= round
         : isQuorum(settings.rule, this.#record, idsOf(peers.answeredSince(round)))
       if (!isConfirmed) return
-      this.#confirmedUntilMs = Math.max(this.#confirmedUntilMs, nowMs + context.longLeaseMs)
+      this.#confirmedUntilMs = Math.max(this.#confirmedUntilMs, nowMs + context.limitMs)
       grants.grant(context, this.#record, this.#leaseMs)
     }
     const isDue = nowMs >= this.#roundAtMs + renewalMs(this.#leaseMs)

@@ -4,13 +4,16 @@
  * refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import { ECHO_MS } from '../../../transport/echoes.js'
 import type { Acceptor } from './acceptor.js'
 import { HeldLease } from './held-lease.js'
-import type { AuthoritySettings, Emit } from './machine-io.js'
+import type { AuthoritySettings, Emit, View } from './machine-io.js'
 import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
 import { type AuthorityRecord, allVoters, compareRecords, holdersOf, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
-import { renewalMs } from './timing.js'
+import { expiryMs, pingAfterMs, pingIntervalMs, renewalMs } from './timing.js'
+import { witnessedAtMs } from './witnesses.js'
 
 export class Follower {
   readonly lease: HeldLease
@@ -33,6 +36,11 @@ export class Follower {
   #hasSeenCommit = false
   /** R5: when it last answered an `accept`. Safety: an earlier incarnation may have done so until the first answer. */
   #quietSinceMs: number | undefined
+  /** When this incarnation was first called. */
+  #firstCallAtMs = Number.POSITIVE_INFINITY
+  /** What the pings were last planned for. */
+  #pinged: readonly unknown[] = []
+  #self: Uid | undefined
   /** Calls whose answers wait for the disk (A2). */
   #unansweredCalls: {
     readonly from: Uid
@@ -46,7 +54,7 @@ export class Follower {
     private readonly acceptor: Acceptor,
     private readonly emit: Emit,
   ) {
-    this.lease = new HeldLease(emit)
+    this.lease = new HeldLease(emit, (list, beforeMs) => witnessedAtMs(settings, list, this.#self, beforeMs))
   }
 
   follow(coordinator: Uid | undefined): void {
@@ -95,6 +103,7 @@ export class Follower {
     // Leases depend on the answers to an elected coordinator. Any other caller needs the votes on disk.
     const leaseMs = isFromElected(call) ? this.settings.leaseMs() : this.settings.longLeaseMs()
     this.#unansweredCalls.push({ from, ticket, call, dueMs: nowMs + renewalMs(leaseMs) })
+    this.#firstCallAtMs = Math.min(this.#firstCallAtMs, nowMs)
     if (from === this.follows) this.hasNews = false
     if (!mayVote) return false
     if (call.type === 'prepare') {
@@ -107,7 +116,33 @@ export class Follower {
   }
 
   granted(grant: Grant, nowMs: number): void {
-    if (grant.history === this.acceptor.record?.history.id) this.lease.receive(grant, nowMs)
+    const [{ record }, { restsOn }] = [this.acceptor, this.lease]
+    if (grant.history !== record?.history.id) return
+    this.lease.receive(
+      grant,
+      record.witnesses?.find(({ id }) => id === grant.witnesses),
+      nowMs,
+    )
+    // W5: until the coordinator hears of this, a failover needs the reports of the former witnesses too.
+    this.hasNews ||= this.lease.restsOn !== restsOn && record.witnesses?.length !== 1
+  }
+
+  /** W2: pings begin when a renewal is overdue, so each grant postpones them. To be called in each step. */
+  planPings({ self, members }: View): void {
+    const [{ record }, { grant, isReleased }] = [this.acceptor, this.lease]
+    const basis = [record?.witnesses, grant, isReleased, members]
+    this.#self = self.uid
+    if (this.settings.echoes === undefined || record === undefined || !Number.isFinite(this.#firstCallAtMs))
+      return
+    if (basis.every((part, at) => part === this.#pinged[at])) return
+    this.#pinged = basis
+    const uids = new Set(
+      isReleased ? [] : record.witnesses?.flatMap((list) => list.members.map(({ uid }) => uid)),
+    )
+    const witnesses = [...uids].flatMap((uid) => (uid !== self.uid && memberByUid(members, uid)) || [])
+    const { leaseMs } = grant ?? record
+    const fromMs = (grant?.requestedAtMs ?? this.#firstCallAtMs) + pingAfterMs(leaseMs)
+    this.emit({ type: 'ping', witnesses, fromMs, intervalMs: pingIntervalMs(leaseMs) })
   }
 
   /**
@@ -174,7 +209,24 @@ export class Follower {
       isRetiring: this.#isRetiring || undefined,
       quietMs: quietMs || undefined,
       hasFastFailover: settings.hasFastFailover || undefined,
+      hasEchoes: settings.echoes && true,
+      silent: this.#silentHolders(nowMs),
+      witnesses: this.lease.restsOn,
     }
+  }
+
+  /** W4. Undefined unless this member is a witness, and a holder is revoked. */
+  #silentHolders(nowMs: number): readonly Uid[] | undefined {
+    const { record, votes } = this.acceptor
+    const entries = record?.witnesses?.flatMap(({ members }) => members.filter(({ id }) => id === votes.id))
+    if (record?.revocations === undefined || !entries?.length) return undefined
+    // Safety: an earlier incarnation of this voter may have echoed until this one began.
+    const isSuccessor = entries.some(({ uid }) => uid !== this.#self)
+    if (isSuccessor && nowMs < this.#firstCallAtMs + expiryMs(ECHO_MS)) return undefined
+    // Safety: a witness counts itself without an echo.
+    const revoked = record.revocations.flatMap(({ uid }) => (uid === this.#self ? [] : uid))
+    const echoes = this.settings.echoes?.read(revoked) ?? []
+    return echoes.flatMap(({ answeredMs }, at) => (answeredMs >= expiryMs(ECHO_MS) ? revoked[at]! : []))
   }
 }
 

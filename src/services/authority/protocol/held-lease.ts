@@ -1,12 +1,17 @@
 /**
- * The lease of one incarnation, as its holder sees it (A5). It runs from when the holder sent its request, on
- * the holder's own clock, so a delayed grant cannot extend it. Work is normally aborted when it ends. After a
- * process pause, work is first only suspended (`awaitRenewal`). Rule numbers refer to
+ * The lease of one incarnation, as its holder sees it (A5, W3). It runs from when the holder sent its request, on
+ * the holder's own clock, so a delayed grant cannot extend it. The echoes of witnesses can. Work is normally aborted
+ * when it ends. After a process pause, work is first only suspended (`awaitRenewal`). Rule numbers refer to
  * docs/internals/rules.md.
  */
+import { ECHO_MS } from '../../../transport/echoes.js'
 import type { Emit } from './machine-io.js'
 import type { Grant } from './messages.js'
-import { RENEWAL_TIMEOUT_MS } from './timing.js'
+import type { Witnesses } from './record.js'
+import { pingAfterMs, RENEWAL_TIMEOUT_MS } from './timing.js'
+
+/** Speed: reading the echoes waits for the control thread, so it is done only when the last one is this old. */
+const REREAD_MS = ECHO_MS / 5
 
 export class HeldLease {
   /** The lease is valid before this time. */
@@ -16,23 +21,35 @@ export class HeldLease {
   /** When work is aborted. Between `untilMs` and then it is suspended. Undefined: no work can be running. */
   abortAtMs: number | undefined
   isReleased = false
+  /** When the pings were sent whose echoes last extended a grant. */
+  echoedAtMs = Number.NEGATIVE_INFINITY
+  /** W5: the id of the witnesses of the grant that gave `untilMs`. Earlier lists cannot extend this lease. */
+  restsOn: string | undefined
+  /** Those of `grant`. */
+  #witnesses: Witnesses | undefined
   /** When the last pause of this process ended. */
   #resumedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(private readonly emit: Emit) {}
+  constructor(
+    private readonly emit: Emit,
+    private readonly witnessedAtMs: (witnesses: Witnesses, runsBeforeMs: number) => number,
+  ) {}
 
-  receive(grant: Grant, nowMs: number): void {
+  receive(grant: Grant, witnesses: Witnesses | undefined, nowMs: number): void {
     const last = this.grant
-    const untilMs = grant.requestedAtMs + grant.leaseMs
-    if (this.isReleased || untilMs <= nowMs || grant.term < (last?.term ?? 0)) return
+    // Safety (W5): an overtaken grant must not bring back an older list of witnesses.
+    const isOvertaken = last && (grant.term - last.term || grant.requestedAtMs - last.requestedAtMs) < 0
+    if (this.isReleased || isOvertaken) return
+    const untilMs = this.#endOf(grant, witnesses, nowMs)
+    if (untilMs <= nowMs) return
     // Safety: this node was out of the record in between, so its units may have had other owners.
     if (last !== undefined && (grant.since !== last.since || grant.history !== last.history))
       this.lose(grant.history === last.history && nowMs >= this.untilMs ? 'expired' : 'superseded')
     this.grant = grant
-    this.untilMs = Math.max(this.untilMs, untilMs)
+    this.#witnesses = witnesses
     // A grant that was requested before a pause is not the renewal that suspended work waits for.
-    const waitsUntilMs = grant.requestedAtMs < this.#resumedAtMs ? this.abortAtMs : undefined
-    this.abortAtMs = Math.max(this.untilMs, waitsUntilMs ?? this.untilMs)
+    if (grant.requestedAtMs >= this.#resumedAtMs) this.abortAtMs = undefined
+    this.#extend(untilMs)
   }
 
   /** Work that has no valid lease stays suspended, instead of being aborted, until a renewal has failed. */
@@ -41,7 +58,10 @@ export class HeldLease {
     this.abortAtMs = Math.max(this.untilMs, nowMs + RENEWAL_TIMEOUT_MS)
   }
 
-  expire(nowMs: number): void {
+  /** Extends the lease by the latest echoes, or ends it. */
+  advance(nowMs: number): void {
+    if (this.abortAtMs !== undefined && this.grant !== undefined && nowMs >= this.echoedAtMs + REREAD_MS)
+      this.#extend(this.#endOf(this.grant, this.#witnesses, nowMs))
     if (this.abortAtMs !== undefined && nowMs >= this.abortAtMs) this.lose('expired')
   }
 
@@ -54,6 +74,22 @@ export class HeldLease {
   release(): void {
     this.isReleased = true
     this.#end()
+  }
+
+  #endOf({ requestedAtMs, leaseMs }: Grant, witnesses: Witnesses | undefined, nowMs: number): number {
+    const expiresAtMs = requestedAtMs + leaseMs
+    if (witnesses === undefined || nowMs < requestedAtMs + pingAfterMs(leaseMs)) return expiresAtMs
+    const lastUsefulMs = requestedAtMs + witnesses.limitMs - ECHO_MS
+    this.echoedAtMs = Math.min(this.witnessedAtMs(witnesses, expiresAtMs), lastUsefulMs, nowMs)
+    return Math.max(expiresAtMs, this.echoedAtMs + ECHO_MS)
+  }
+
+  #extend(untilMs: number): void {
+    if (untilMs >= this.untilMs) {
+      this.untilMs = untilMs
+      this.restsOn = this.#witnesses?.id
+    }
+    this.abortAtMs = Math.max(this.untilMs, this.abortAtMs ?? this.untilMs)
   }
 
   #end(): void {

@@ -8,7 +8,14 @@ import type { Context } from './context.js'
 import type { FormerDisk } from './messages.js'
 import { type AnsweredPeer, idsOf } from './peers.js'
 import { isQuorum } from './quorum.js'
-import { type AuthorityRecord, allVoters, type HistoryReason, nextVoterId, type Voter } from './record.js'
+import {
+  type AuthorityRecord,
+  allVoters,
+  type HistoryReason,
+  leaseLimitMs,
+  nextVoterId,
+  type Voter,
+} from './record.js'
 import { expiryMs } from './timing.js'
 
 /** The histories that an operator has overridden, or that were discarded in a downgrade. */
@@ -89,7 +96,7 @@ export function reasonToStart(
   // Safety (D6): a durable voter can return with newer state, so only the user may give it up.
   const areLost = missing.every((voter) => !voter.isDurable && isGone(voter))
   // Safety: the lost voters may have raised the lease time in a later record (R7).
-  const leaseMs = Math.max(record.leaseMs, context.longLeaseMs)
+  const leaseMs = Math.max(leaseLimitMs(record), context.limitMs)
   return areLost && waitedMs >= expiryMs(leaseMs) && hasMemory(context, peers) ? 'lostVoters' : undefined
 }
 

@@ -15,9 +15,9 @@ interface Request {
   readonly arrivedAtMs: number
 }
 
-interface LastGrant {
-  readonly requestedAtMs: number
+interface LastGrant extends Request {
   readonly leaseMs: number
+  readonly witnesses: string | undefined
   readonly expiresAtMs: number
 }
 
@@ -28,11 +28,14 @@ export class LeaseGrants {
   #holders: ReadonlyMap<Uid, Voter> = new Map()
   #revocations: ReadonlyMap<Uid, Revocation> = new Map()
   #leaseMs = 0
+  /** The id of the newest committed witnesses. */
+  #witnesses: string | undefined
   /** For each lease time in use, when its last grant has surely ended. */
   readonly #endByLeaseMs = new Map<number, number>()
 
-  /** `earlierExpireAtMs`: when all leases of earlier terms have expired. */
+  /** All leases of earlier terms were requested by `earlierByMs`. Their grants have expired at `earlierExpireAtMs`. */
   constructor(
+    private readonly earlierByMs: number,
     private readonly earlierExpireAtMs: number,
     private readonly times: RevocationTimes,
   ) {}
@@ -55,16 +58,25 @@ export class LeaseGrants {
     this.#holders = new Map(eligible.map((holder) => [holder.uid, holder]))
     this.#revocations = new Map(written.revocations?.map((revocation) => [revocation.uid, revocation]))
     this.#leaseMs = written.leaseMs
+    this.#witnesses = committed.witnesses?.at(-1)?.id
   }
 
   /**
-   * When the lease has surely ended: one `expiryMs` after its last granted request arrived (A6), or after this node
-   * accepted its revocation (R2), whichever is earlier.
+   * When the holder's grants have surely expired: one `expiryMs` after its last granted request arrived (A6), or after
+   * this node accepted its revocation (R2), whichever is earlier.
    */
   expiresAtMs(uid: Uid): number {
+    return Math.min(this.#lastGrantEndsAtMs(uid), this.#revokedAtMs(uid) + expiryMs(this.#leaseMs))
+  }
+
+  /** W4: the holder has sent no granted request after this time. */
+  requestedByMs(uid: Uid): number {
+    return Math.min(this.#granted.get(uid)?.arrivedAtMs ?? this.earlierByMs, this.#revokedAtMs(uid))
+  }
+
+  #revokedAtMs(uid: Uid): number {
     const revocation = this.#revocations.get(uid)
-    const revokedAtMs = (revocation && this.times.acceptedAtMs(revocation)) ?? Number.POSITIVE_INFINITY
-    return Math.min(this.#lastGrantEndsAtMs(uid), revokedAtMs + expiryMs(this.#leaseMs))
+    return (revocation && this.times.acceptedAtMs(revocation)) ?? Number.POSITIVE_INFINITY
   }
 
   /** Whether a lease that was granted for more than `leaseMs` may still be valid. */
@@ -81,27 +93,33 @@ export class LeaseGrants {
 
   /**
    * True if the member has no lease of this term, less than half of one, or a shorter one, whose renewal would be
-   * overdue before the next round (R4). It is then served at once.
+   * overdue before the next round (R4). The same holds for a lease with former witnesses (W5). It is then served at once.
    */
   isUrgent({ member: { uid }, status }: AnsweredPeer, leaseMs: number): boolean {
     if (status.isReleased || !this.#holders.has(uid)) return false
     const last = this.#granted.get(uid)
     if (last === undefined) return true
-    return status.sentAtMs - last.requestedAtMs > (last.leaseMs < leaseMs ? 0 : leaseMs / 2)
+    const isOutdated = last.leaseMs < leaseMs || last.witnesses !== this.#witnesses
+    return status.sentAtMs - last.requestedAtMs > (isOutdated ? 0 : leaseMs / 2)
   }
 
   /** Takes the requests that have not been served yet, and starts the round that confirms them. */
   open({ peers }: Context, followers: readonly AnsweredPeer[]): void {
     const requests = new Map<Uid, Request>()
-    for (const { member, status, answeredAtMs } of followers)
-      if (!status.isReleased && status.sentAtMs !== this.#granted.get(member.uid)?.requestedAtMs)
+    for (const { member, status, answeredAtMs } of followers) {
+      // Safety (W5): a holder orders its grants by their requests, and answers can overtake each other.
+      const isNew =
+        status.sentAtMs > (this.#granted.get(member.uid)?.requestedAtMs ?? Number.NEGATIVE_INFINITY)
+      if (isNew && !status.isReleased)
         requests.set(member.uid, { requestedAtMs: status.sentAtMs, arrivedAtMs: answeredAtMs })
+    }
     this.#batch = { round: ++peers.round, requests }
   }
 
   /** To be called once a quorum has confirmed the term in the open round. */
   grant({ emit, nowMs }: Context, { history, term }: AuthorityRecord, leaseMs: number): void {
     const requests = this.#batch?.requests ?? []
+    const witnesses = this.#witnesses
     this.#batch = undefined
     for (const [grantedMs, endMs] of this.#endByLeaseMs)
       if (nowMs >= endMs) this.#endByLeaseMs.delete(grantedMs)
@@ -111,11 +129,13 @@ export class LeaseGrants {
       if (since === undefined) continue
       this.#granted.set(to, {
         requestedAtMs,
+        arrivedAtMs,
         leaseMs,
+        witnesses,
         expiresAtMs: Math.max(this.#lastGrantEndsAtMs(to), arrivedAtMs + expiryMs(leaseMs)),
       })
-      const message = { type: 'grant', history: history.id, term, since, requestedAtMs, leaseMs } as const
-      emit({ type: 'send', to, message })
+      const lease = { history: history.id, term, since, requestedAtMs, leaseMs, witnesses }
+      emit({ type: 'send', to, message: { type: 'grant', ...lease } })
     }
   }
 }

@@ -3,7 +3,8 @@
  * Rule numbers refer to docs/internals/rules.md.
  */
 
-import type { Uid } from '../../../base/address.js'
+import type { Uid, UniqueAddress } from '../../../base/address.js'
+import type { Echo } from '../../../cluster/lifecycle/witness-links.js'
 import type { FormationFacts } from '../../../membership/founding/formation-facts.js'
 import type { ClusterState } from '../../../membership/model/model.js'
 import type { Message, Status } from './messages.js'
@@ -25,6 +26,8 @@ export interface AuthoritySettings {
   >
   /** U1: what this node's disk adds to its status while it has no record. */
   diskPast(): Pick<Status, 'awaits' | 'givenUp' | 'formerNodeIds'>
+  /** W1 to W6. Undefined: this node has an arbiter, or its transport cannot echo. */
+  readonly echoes?: { readonly limitMs: number; read(uids: readonly Uid[]): readonly Echo[] } | undefined
   leaseMs(): number
   /** The lease time without R6. */
   longLeaseMs(): number
@@ -93,6 +96,13 @@ export type AuthorityEffect =
   /** Both are answered by `arbiter`. One is outstanding at most. */
   | { readonly type: 'readArbiter' }
   | { readonly type: 'writeArbiter'; readonly revision: string | undefined; readonly value: ArbiterValue }
+  /** W2: replaces the previous one. `fromMs` is on the node's clock. */
+  | {
+      readonly type: 'ping'
+      readonly witnesses: readonly UniqueAddress[]
+      readonly fromMs: number
+      readonly intervalMs: number
+    }
   | { readonly type: 'committed'; readonly record: AuthorityRecord }
   /** All exclusive work on this node must stop now. */
   | { readonly type: 'leaseLost'; readonly cause: 'expired' | 'superseded' }

@@ -16,9 +16,9 @@ import { Exits } from './exits.js'
 import { Follower } from './follower.js'
 import type { AuthorityEffect, AuthorityInput, AuthoritySettings, View, VoterState } from './machine-io.js'
 import { type Grant, type Message, type Wait, waitFor } from './messages.js'
-import { lacksFastFailover, Peers } from './peers.js'
+import { needsLongLease, Peers } from './peers.js'
 import { quorumNeedsLeavers } from './reconfiguration.js'
-import { type AuthorityRecord, holdersOf, isIsolating } from './record.js'
+import { type AuthorityRecord, holdersOf, isIsolating, leaseLimitMs } from './record.js'
 import { RevocationTimes } from './revocations.js'
 import { expiryMs, precedenceMs, renewalMs, retryMs } from './timing.js'
 
@@ -41,11 +41,11 @@ export class AuthorityMachine {
   #role: Candidate | Coordinator | undefined
   #view: View | undefined
   #leaseMs = 0
+  /** See `Context.limitMs`. */
+  limitMs = 0
   /** The last term that this node has won. It never stands for that term again. */
   #usedTerm = 0
   #waitsSinceMs: number | undefined
-  /** Since when the record has had fewer than three voters. */
-  #fewVotersSinceMs: number | undefined
   #wakeSentAtMs = Number.NEGATIVE_INFINITY
   #lastStepAtMs = Number.NEGATIVE_INFINITY
   #deadlineMs = Number.POSITIVE_INFINITY
@@ -128,7 +128,7 @@ export class AuthorityMachine {
 
   handle(inputs: readonly AuthorityInput[], nowMs: number): readonly AuthorityEffect[] {
     this.#discountPause(nowMs)
-    this.follower.lease.expire(nowMs)
+    this.follower.lease.advance(nowMs)
     this.#inputs = [...inputs]
     do {
       for (const input of this.#inputs.splice(0)) this.#handleInput(input, nowMs)
@@ -158,19 +158,11 @@ export class AuthorityMachine {
       this.#pausedMs += pastDeadlineMs
       this.resumedAtMs = nowMs
     }
-    if (wasPaused && this.#lastStepAtMs < lease.untilMs + this.#toleranceMs) {
+    if (wasPaused && this.#lastStepAtMs < lease.untilMs) {
       lease.awaitRenewal(nowMs)
       this.follower.hasNews = true
     }
     this.#lastStepAtMs = nowMs
-  }
-
-  /** R6: a series of pauses aborts no work that the long lease would keep, unless this node may be cut off. */
-  get #toleranceMs(): number {
-    const mayBeCutOff = this.#view?.members.some(({ reachability }) => reachability === 'unreachable')
-    return mayBeCutOff
-      ? 0
-      : Math.max(0, this.#settings.longLeaseMs() - (this.follower.lease.grant?.leaseMs ?? 0))
   }
 
   #handleInput(input: AuthorityInput, nowMs: number): void {
@@ -234,6 +226,7 @@ export class AuthorityMachine {
   }
 
   #chooseCoordinator(nowMs: number): void {
+    this.#choice.echoed(this.follower.lease.echoedAtMs - this.#pausedMs)
     this.follower.follow(this.#choice.choose(nowMs - this.#pausedMs))
   }
 
@@ -244,7 +237,7 @@ export class AuthorityMachine {
       if (message.type === 'accept' && message.isCommitted) this.#waitsSinceMs = undefined
       const isAccepted = this.follower.called(from, message, ticket, this.#mismatched.size === 0, nowMs)
       const accepted = isAccepted ? this.record : undefined
-      const untilMs = nowMs - this.#pausedMs + precedenceMs(this.record?.leaseMs ?? 0)
+      const untilMs = nowMs - this.#pausedMs + precedenceMs(accepted ? leaseLimitMs(accepted) : 0)
       return this.#choice.called(from, message, accepted, untilMs)
     }
     this.#emit({ type: 'reply', ticket, status: undefined })
@@ -277,20 +270,20 @@ export class AuthorityMachine {
     if (this.#view === undefined) return
     const { follower } = this
     this.#leaseMs = this.#settings.leaseMs()
+    this.limitMs = Math.max(this.#settings.longLeaseMs(), this.#settings.echoes?.limitMs ?? 0)
     const context = this.#contextOf(this.#view, nowMs)
     // Regular steps let the machine notice a pause.
     this.#deadlineMs = Math.min(
       nowMs + renewalMs(this.#leaseMs),
       follower.lease.abortAtMs ?? Number.MAX_VALUE,
     )
-    const hasFewVoters = this.record !== undefined && this.record.voters.length < 3
-    this.#fewVotersSinceMs = hasFewVoters ? (this.#fewVotersSinceMs ?? context.nowMs) : undefined
     this.#revocationTimes.note(this.record, context.nowMs)
     this.#exits.note(this.record, this.#view.members, context.nowMs)
     this.#chooseCoordinator(nowMs)
     context.wakeAt(this.#choice.nextTurnAtMs(context.nowMs))
     if (follower.mayRetire && context.isQuorumAtRisk) follower.retire()
     this.#acceptor.flush()
+    follower.planPings(this.#view)
     follower.answer(nowMs, context.nowMs)
     // Speed: this node has answered its own call, so another step follows at once.
     if (this.#inputs.length > 0) return
@@ -338,19 +331,11 @@ export class AuthorityMachine {
     context.wakeAt(this.#wakeSentAtMs + context.retryMs)
   }
 
-  /**
-   * R7. With fewer than three voters, one blocked event loop can stop all renewals. That counts only if it began
-   * before `settledMs`, because a cluster that starts or restarts a member would keep the long leases for their time.
-   */
-  #needsLongLease(settledMs: number): boolean {
-    return (this.#fewVotersSinceMs ?? settledMs) < settledMs || this.#peers.all.some(lacksFastFailover)
-  }
-
   #contextOf({ self, members }: View, clockMs: number): Context {
     const nowMs = clockMs - this.#pausedMs
     const isQuorumAtRisk = () => this.#isQuorumAtRisk
     const longLeaseMs = this.#settings.longLeaseMs()
-    const wantedLeaseMs = () => (this.#needsLongLease(nowMs - longLeaseMs) ? longLeaseMs : this.#leaseMs)
+    const wantedLeaseMs = () => (this.#peers.all.some(needsLongLease) ? longLeaseMs : this.#leaseMs)
     let leaseMs: number | undefined
     return {
       settings: this.#settings,
@@ -362,6 +347,7 @@ export class AuthorityMachine {
       self,
       nowMs,
       longLeaseMs,
+      limitMs: this.limitMs,
       // Speed: these two visit all members, and only the coordinator and leavers need them.
       get leaseMs() {
         leaseMs ??= wantedLeaseMs()
@@ -439,7 +425,9 @@ function leaseWaits(context: Context, record: AuthorityRecord): Pending[] {
     const waitedMs = nowMs - (revocationTimes.acceptedAtMs(revocation) ?? nowMs)
     const { missing, missingCount } = waitFor('members', [holder])
     const reason = peers.has(uid) && !settings.hasFastFailover ? 'downing' : 'lease'
-    const remainingMs = Math.max(0, expiryMs(record.leaseMs) - waitedMs)
+    // W4: a holder that outlasts its grant still reaches its witnesses, or too many of those are lost.
+    const leaseMs = waitedMs < expiryMs(record.leaseMs) ? record.leaseMs : leaseLimitMs(record)
+    const remainingMs = Math.max(0, expiryMs(leaseMs) - waitedMs)
     return [{ reason, uid, missing, missingCount, waitedMs, remainingMs }]
   })
   return waits.sort((a, b) => b.waitedMs - a.waitedMs).slice(0, LEASES_LISTED_MAX)

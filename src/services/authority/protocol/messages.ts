@@ -89,6 +89,8 @@ export interface Grant {
   /** The holder's own `Status.sentAtMs`. The lease runs from then. */
   readonly requestedAtMs: number
   readonly leaseMs: number
+  /** W1: the id of the witnesses that may keep this lease valid. */
+  readonly witnesses?: string | undefined
 }
 
 /** Asks the coordinator to call the sender now. */
@@ -140,4 +142,10 @@ export interface Status {
   readonly quietMs?: number | undefined
   /** R7: it follows R4, and accepts that its work moves while it is only unreachable. */
   readonly hasFastFailover?: boolean | undefined
+  /** R7, W6: it pings its witnesses, and can be one. */
+  readonly hasEchoes?: boolean | undefined
+  /** W4, from a witness: the revoked holders that it has not echoed for longer than an echo counts. */
+  readonly silent?: readonly Uid[] | undefined
+  /** W5: the id of the witnesses on which its lease rests. */
+  readonly witnesses?: string | undefined
 }

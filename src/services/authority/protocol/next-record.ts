@@ -1,5 +1,5 @@
 /**
- * Decides what the coordinator of one term writes next: holders, revocations, voters, rules and copies.
+ * Decides what the coordinator of one term writes next: holders, revocations, voters, witnesses, rules and copies.
  *
  * The voters change in two steps, through a joint record that also lists the `previous` ones (A4). An
  * *isolating* record lists its holders apart from its voters, so holders can change in any record. Under the
@@ -24,6 +24,7 @@ import {
 } from './record.js'
 import { nextRevocations } from './revocations.js'
 import { renewalMs } from './timing.js'
+import { WitnessKeeper } from './witnesses.js'
 
 /** A term ends after it has dropped this many holders, because the coordinator must remember them. */
 const DROPPED_MAX = 10_000
@@ -49,6 +50,7 @@ export class NextRecord {
   copies: TableCopies | undefined
   /** Incarnations that were dropped as holders in this term. */
   readonly #dropped = new Set<Uid>()
+  readonly #witnesses = new WitnessKeeper()
 
   committed(record: AuthorityRecord): void {
     const uids = new Set([...allVoters(record), ...holdersOf(record)].map(({ uid }) => uid))
@@ -81,6 +83,11 @@ export class NextRecord {
     this.copies = undefined
     if (record.previous !== undefined) next = this.#finishOrReverse(context, term, next)
     else if (stays) next = this.#withVoters(context, term, next)
+    // Liveness: another record would restart the index copy of a joint one.
+    if (stays && isIsolating(next) && next.previous === undefined) {
+      next = this.#witnesses.withoutOlder(context, next, term.grants)
+      next = this.#witnesses.withNewest(context, next, `${record.term}.${record.version + 1}`)
+    }
     return next === record || this.#admitInTerm(record, next) ? next : undefined
   }
 
@@ -106,7 +113,7 @@ export class NextRecord {
   }
 
   /**
-   * Drops holders that have released their lease, or are gone and whose lease has ended (A6, R8). Adds new ones.
+   * Drops holders that have released their lease, or are gone and whose lease has ended (A6, R8, W4). Adds new ones.
    * Returns the same list if nothing changes.
    */
   #nextHolders(context: Context, { record, grants, followers, loserTerm }: Term): readonly Voter[] {
@@ -119,7 +126,7 @@ export class NextRecord {
       const mayExpire = peer === undefined || dropsUnreachable
       const endsAtMs = Math.min(
         exits.endsAtMs(uid),
-        mayExpire ? grants.expiresAtMs(uid) : Number.POSITIVE_INFINITY,
+        mayExpire ? this.#witnesses.endsAtMs(context, record, grants, uid) : Number.POSITIVE_INFINITY,
       )
       context.wakeAt(endsAtMs)
       return nowMs >= endsAtMs

@@ -32,6 +32,8 @@ export class Peers {
   /** Optimisation: built on demand, because only a coordinator needs it. */
   #all: readonly Peer[] | undefined
   #byUid = new Map<Uid, Peer>()
+  /** Speed: likewise. After a partition, the coordinator asks for them once per lost holder. */
+  #reporters: readonly AnsweredPeer[] | undefined
   /** The newest record seen of each history. */
   readonly #records = new Map<string, AuthorityRecord>()
 
@@ -53,13 +55,13 @@ export class Peers {
 
   setMembers(members: readonly Member[]): void {
     this.#members = members
-    this.#all = undefined
+    this.#all = this.#reporters = undefined
   }
 
   /** Forgets all answers. */
   reset(): void {
     this.#byUid.clear()
-    this.#all = undefined
+    this.#all = this.#reporters = undefined
   }
 
   /** This node does not coordinate. Another one may move the members to a new history meanwhile. */
@@ -95,6 +97,7 @@ export class Peers {
     // Speed: a copy that adds a field would get a hidden class of its own, and slow every later visit.
     peer.status = status.record === undefined ? status : { ...status, record: undefined }
     peer.answeredAtMs = nowMs
+    this.#reporters = undefined
     peer.isOutdated = !isInReach(peer)
     // A candidate's first call lacks the record, which this member may need.
     if (last === undefined) peer.isDue = true
@@ -112,6 +115,12 @@ export class Peers {
   /** The members that have answered `round` or a later one. */
   answeredSince(round: number): readonly AnsweredPeer[] {
     return this.all.filter((peer): peer is AnsweredPeer => (peer.status?.round ?? -1) >= round)
+  }
+
+  /** W4: those of `answeredSince` that report silent holders. */
+  reportersSince(round: number): readonly AnsweredPeer[] {
+    this.#reporters ??= this.answeredSince(0).filter(({ status }) => status.silent !== undefined)
+    return this.#reporters.filter(({ status }) => status.round >= round)
   }
 
   /** Those of `answeredSince` that have been in reach since their answer. A candidate judges only these. */
@@ -159,9 +168,14 @@ export function idsOf(peers: readonly AnsweredPeer[]): ReadonlySet<string> {
   return new Set(peers.map(({ status }) => status.id))
 }
 
-/** R7: a short lease would abort this member's work when its coordinator falls silent, or its own loop blocks. */
-export function lacksFastFailover({ status }: Peer): boolean {
-  return status !== undefined && status.hasFastFailover !== true
+/** W6: it runs release 0.9.0, or its transport cannot echo. */
+export function lacksEchoes({ status }: Peer): boolean {
+  return status !== undefined && status.hasEchoes !== true
+}
+
+/** R7: a short lease would abort this member's work when event loops are slow, or its coordinator falls silent. */
+export function needsLongLease(peer: Peer): boolean {
+  return peer.status !== undefined && (peer.status.hasFastFailover !== true || lacksEchoes(peer))
 }
 
 export function isInReach({ member }: Peer): boolean {

@@ -61,12 +61,24 @@ export interface TableCopies {
   readonly uids: readonly Uid[]
 }
 
+/** W1: the voters whose echoes keep a lease valid. */
+export interface Witnesses {
+  /** The term and version of the first record that had this list. */
+  readonly id: string
+  /** Ordered by address. Empty if some member cannot echo (W6). */
+  readonly members: readonly Voter[]
+  /** They keep a lease valid for at most this long after its request. */
+  readonly limitMs: number
+  /** They are only some of the voters, and so count by majority instead of the strategy's rule. */
+  readonly isSample: boolean
+}
+
 export interface AuthorityRecord {
   readonly history: History
   readonly term: number
   /** Counts from 0 in each term. */
   readonly version: number
-  /** No valid lease is longer than this. */
+  /** No valid lease is longer than this, unless witnesses keep it. */
   readonly leaseMs: number
   /** Ordered by address. */
   readonly voters: readonly Voter[]
@@ -82,6 +94,13 @@ export interface AuthorityRecord {
   readonly holders?: readonly Voter[] | undefined
   readonly revocations?: readonly Revocation[] | undefined
   readonly copies?: TableCopies | undefined
+  /** Every list on which a lease may rest, oldest first (W5). */
+  readonly witnesses?: readonly Witnesses[] | undefined
+}
+
+/** No valid lease is longer than this, even if witnesses keep it. */
+export function leaseLimitMs({ leaseMs, witnesses = [] }: AuthorityRecord): number {
+  return Math.max(leaseMs, ...witnesses.map(({ limitMs }) => limitMs))
 }
 
 /** Identifies one record. */

@@ -2,6 +2,7 @@
  * The times of the authority protocol. Only `expiryMs` matters for safety.
  * Rule numbers refer to docs/internals/rules.md.
  */
+import { ECHO_MS } from '../../../transport/echoes.js'
 
 /** A5: how often leases are renewed. */
 export const renewalMs = (leaseMs: number): number => Math.ceil(leaseMs / 10)
@@ -23,7 +24,7 @@ export function longLeaseMs(wantedMs: number, detectionMs: number): number {
  * renewals per second.
  */
 export function shortLeaseMs(detectionMs: number, members: number): number {
-  return Math.ceil(Math.max(4600, 1.25 * detectionMs, 1000 * Math.ceil(members / 50)))
+  return Math.ceil(Math.max(ECHO_MS, 1.25 * detectionMs, 1000 * Math.ceil(members / 50)))
 }
 
 /** A9: the timeout of one read or write. */
@@ -34,9 +35,14 @@ export const FAILOVER_MS_MIN = 500
 export const FAILOVER_MS_MAX = 3_600_000
 
 /**
- * R3: a coordinator keeps its precedence for this long after its last call, which is two renewals and a half.
+ * R3: a coordinator keeps its precedence for this long after its last call. `limitMs` is the longest time of a lease.
  */
-export const precedenceMs = (leaseMs: number): number => Math.ceil(leaseMs / 4)
+export const precedenceMs = (limitMs: number): number => Math.ceil(limitMs / 4)
+
+/** W2: a holder pings from this long after its last granted request. The next grant is due a renewal earlier. */
+export const pingAfterMs = (leaseMs: number): number => 3 * renewalMs(leaseMs)
+
+export const pingIntervalMs = (leaseMs: number): number => Math.min(renewalMs(leaseMs), ECHO_MS / 5)
 
 /** R4: a renewal is overdue this long after the last one. Half of the lease then remains for an election. */
 export const overdueMs = (leaseMs: number): number => Math.ceil(leaseMs * 0.4)
