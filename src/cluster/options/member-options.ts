@@ -122,7 +122,10 @@ export interface MemberOptions {
   readonly aggregation?: AggregationPolicy | undefined
   /** How many members each node monitors, 1 to 100. Default: 10. */
   readonly observersMax?: number | undefined
-  /** A member whose event loop is blocked for this long becomes unreachable, 1 s to 1 h. Default: 30,000. */
+  /**
+   * A member whose event loop is blocked for this long becomes unreachable, 1 s to 1 h. Until then, slow event loops
+   * abort no unit or lock. Default: 30,000.
+   */
   readonly maxLoopStallMs?: number | undefined
   /**
    * How long a seed must refuse connections before the others form a cluster without it, in milliseconds.
