@@ -218,8 +218,8 @@ export type ShellEvent =
   /** A unit threw an error. It is restarted with backoff. */
   | { readonly type: 'unitFailed'; readonly unit: string; readonly error: unknown }
   /**
-   * A stored state lacks fields of the initial state, and does not record whether a handler deleted them. So skein
-   * adds nothing. Emitted once per declared name and field.
+   * A stored state has opened, but it lacked fields that a handler may have deleted, or a release may have renamed.
+   * Emitted once per declared name and field.
    */
   | {
       readonly type: 'stateMismatch'

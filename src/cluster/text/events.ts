@@ -191,7 +191,7 @@ function workText(
     }
     case 'stateMismatch':
       return warn(
-        `the stored state of ${event.unit} lacks ${event.fields.join(', ')}, which a handler may have deleted, so skein adds nothing. If a field is new, give it a default in the schema, or set version and migrate`,
+        `the stored state of ${event.unit} lacks ${event.fields.join(', ')}, and does not show why. If a field is new and still absent, give it a default in the schema. If it was renamed, raise version and write migrate`,
       )
     case 'snapshotConflict': {
       const { unit, kept, other } = event

@@ -40,7 +40,7 @@ export interface HarmfulConversion {
 }
 
 /** Yields tasks, and receives their results. A task that fails has the result `undefined`. */
-type Steps<T> = Generator<() => unknown, T, unknown>
+export type Steps<T> = Generator<() => unknown, T, unknown>
 
 /** Each costs at least one validation of the whole state. */
 const PROBED_VALUES_MAX = 16
@@ -55,7 +55,7 @@ export function findHarm(conversion: Conversion): NowOrLater<HarmfulConversion |
   return run(judge(conversion))
 }
 
-function run<T>(steps: Steps<T>, result?: unknown): NowOrLater<T> {
+export function run<T>(steps: Steps<T>, result?: unknown): NowOrLater<T> {
   const step = steps.next(result)
   if (step.done) return step.value
   return whenDone(
@@ -278,6 +278,6 @@ function isRoundingError({ before, after }: Difference): boolean {
   return Math.abs(after - before) < ROUNDING_ERROR_MAX * Math.abs(before)
 }
 
-function nameOf({ path }: Difference): string {
+export function nameOf({ path }: Difference): string {
   return path.join('.')
 }

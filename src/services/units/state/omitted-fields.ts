@@ -1,35 +1,34 @@
 /**
  * Keeps the stored fields that a schema omits, such as those of a later release. Handlers never see them, and each
- * write adds them again. They belong to their object, so they end when a handler removes it.
+ * write adds them again. They belong to their object: they end when a handler removes it, and a write that
+ * replaces it is refused.
  *
  * This file compares *contents*: decoded bodies, to which no schema has been applied.
  */
 import { inspect, isDeepStrictEqual, types } from 'node:util'
 import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
-import { differencesBetween, type Path } from './differences.js'
+import { nameOf, run, type Steps } from './conversions.js'
+import { differencesBetween, isEqual, type Path } from './differences.js'
 import { invalidState, NOT_SAVED, refusal, type StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'
 import { defineField, type Fields, isObject, isPlainObject } from './values.js'
 
 /** Ends the matching of items with cycles. */
 const MATCH_DEPTH_MAX = 4
+/** Each costs up to three validations. Further names are kept or dropped together. */
+const SEPARATE_NAMES_MAX = 32
 
 /** What one object, map or list has lost. */
 interface Omission {
   readonly fields: readonly (readonly [key: string, value: unknown])[]
   /** By the name of a field, the key of a map, or the index of a visible item. */
   readonly parts: ReadonlyMap<unknown, Omission>
+  /** The object that handlers had at the last capture. */
+  live?: unknown
 }
 
-export interface OmittedField {
-  readonly path: Path
-  readonly value: unknown
-  /** The fields that its object has gained at the load. */
-  readonly gained: Fields
-}
-
-/** Returns false for a field that need not be kept. */
-type Filter = (key: string, describe: () => OmittedField) => boolean
+/** An omitted field, and the object of the next content that it belongs to. */
+type Addition = readonly [holder: Fields, key: string, value: unknown]
 
 /** The position and text of a list's item at the last capture. */
 interface Origin {
@@ -37,9 +36,10 @@ interface Origin {
   readonly text: string
 }
 
-export function omittedBetween(full: unknown, visible: unknown): OmittedField[] {
-  const found: OmittedField[] = []
-  omissionOf(full, visible, (_, describe) => found.push(describe()) > 0)
+/** The paths of the fields that only `full` has. */
+export function omittedBetween(full: unknown, visible: unknown): Path[] {
+  const found: Path[] = []
+  omissionOf(full, visible, found)
   return found
 }
 
@@ -52,11 +52,10 @@ export class OmittedFields {
   /** Finds the items that a handler has modified in place. */
   readonly #origins = new WeakMap<object, Origin>()
 
-  /** `migrated` stands for the content of a record below `version`. The schema has converted the `consumed` fields. */
+  /** `migrated` stands for the content of a record below `version`. */
   constructor(
     private readonly format: StateFormat,
     private readonly owner: string,
-    private readonly consumed: ReadonlySet<string>,
     private readonly migrated?: { readonly content: unknown; readonly version: number },
   ) {}
 
@@ -67,7 +66,7 @@ export class OmittedFields {
     this.fullBody = undefined
     this.#full = isMigrated ? migrated.content : format.parse(record.body)
     this.#visible = format.parse(body)
-    this.#omission = omissionOf(this.#full, this.#visible, (key) => !this.consumed.has(key))
+    this.#omission = omissionOf(this.#full, this.#visible)
     if (this.#omission !== undefined) this.#noteOrigins(this.#omission, this.#visible, value)
   }
 
@@ -81,43 +80,59 @@ export class OmittedFields {
     const { format, owner } = this
     if (this.#omission === undefined) return format.check(value, body, replaces, owner)
     const content = format.parse(body)
-    this.#add(this.#omission, this.#visible, content, value, [])
-    const what = `the state of ${owner}, with the stored fields that its schema omits,`
-    const refuse = refusal(
-      what,
-      `${NOT_SAVED}. To drop those fields, raise version and delete them in migrate`,
-    )
+    const additions = this.#additions(this.#omission, this.#visible, content, value, [], false)
+    const load = () => format.loadContent(content, refusal(`the state of ${owner}`, NOT_SAVED))
     return andThen(format.check(value, body, replaces, owner), (isPlain) =>
-      andThen(format.loadContent(content, refuse), () => {
+      andThen(run(addUnconverted(additions, load)), () => {
         this.fullBody = format.encodeContent(content, owner)
         return isPlain
       }),
     )
   }
 
-  #noteOrigins({ parts }: Omission, visible: unknown, live: unknown): void {
+  #noteOrigins(omission: Omission, visible: unknown, live: unknown): void {
+    omission.live = live
     const [items, liveItems] = [itemsOf(visible), itemsOf(live)]
     for (const [index, item] of liveItems?.entries() ?? [])
       if (isObject(item)) this.#origins.set(item, { index, text: textOf(items?.[index]) })
-    for (const [key, part] of parts)
+    for (const [key, part] of omission.parts)
       this.#noteOrigins(part, childOf(items ?? visible, key), childOf(liveItems ?? live, key))
   }
 
-  /** Modifies `after`, which is the content of `live`. */
-  #add({ fields, parts }: Omission, before: unknown, after: unknown, live: unknown, path: Path): void {
+  /**
+   * `after` is the content of `live`. An equal copy counts as its original, unless it `isInNew`: a part of an object
+   * that has replaced another.
+   */
+  #additions(
+    omission: Omission,
+    before: unknown,
+    after: unknown,
+    live: unknown,
+    path: Path,
+    isInNew: boolean,
+  ): Addition[] {
+    const { fields, parts } = omission
+    const isReplaced = path.length > 0 && live !== omission.live
+    const isNew = isReplaced && (isInNew || (isPlainObject(after) && !isEqual(before, after)))
     const [earlier, items, liveItems] = [itemsOf(before), itemsOf(after), itemsOf(live)]
-    if (earlier !== undefined) {
-      if (items === undefined) return
-      for (const [index, from] of this.#match(earlier, items, liveItems, parts, path).entries()) {
-        const part = parts.get(from)
-        if (part) this.#add(part, earlier[from!], items[index], liveItems?.[index], [...path, `${index}`])
-      }
-      return
-    }
-    for (const [key, part] of parts)
-      this.#add(part, childOf(before, key), childOf(after, key), childOf(live, key), [...path, String(key)])
-    if (!isPlainObject(after)) return
-    for (const [key, value] of fields) if (childOf(after, key) === undefined) defineField(after, key, value)
+    if (earlier !== undefined)
+      return this.#match(earlier, items ?? [], liveItems, parts, path).flatMap((from, index) => {
+        const [part, at] = [parts.get(from), [...path, `${index}`]]
+        return part ? this.#additions(part, earlier[from!], items![index], liveItems?.[index], at, isNew) : []
+      })
+    const own = isPlainObject(after) ? fields.filter(([key]) => childOf(after, key) === undefined) : []
+    if (isNew && own.length > 0) throw this.#replaced(path, omission)
+    const below = [...parts].flatMap(([key, part]) =>
+      this.#additions(
+        part,
+        childOf(before, key),
+        childOf(after, key),
+        childOf(live, key),
+        [...path, String(key)],
+        isNew,
+      ),
+    )
+    return [...below, ...own.map((field): Addition => [after as Fields, ...field])]
   }
 
   /** The earlier index of each item, or undefined for a new one. */
@@ -154,11 +169,38 @@ export class OmittedFields {
   }
 
   #replaced(path: Path, omission: Omission): Error {
-    const nameOf = ({ fields, parts }: Omission): string => fields[0]?.[0] ?? nameOf([...parts.values()][0]!)
+    const keyOf = ({ fields, parts }: Omission): string => fields[0]?.[0] ?? keyOf([...parts.values()][0]!)
     return invalidState(
-      `the state of ${this.owner} has a new item in place of ${path.join('.')}, whose stored field ${nameOf(omission)} the schema omits. ${NOT_SAVED}. Modify the item in place, add the field to the schema, or raise version and delete the field in migrate`,
+      `the state of ${this.owner} has a new object in place of ${path.join('.')}, whose stored field ${keyOf(omission)} the schema omits. ${NOT_SAVED}. Modify the object in place, add the field to the schema, or raise version and delete the field in migrate`,
     )
   }
+}
+
+/** A schema that has converted a field would convert it again, and so overwrite later changes. That field ends here. */
+function* addUnconverted(additions: readonly Addition[], load: () => unknown): Steps<void> {
+  if (yield* addIfIgnored(additions, load)) return
+  const names = [...new Set(additions.map(([, key]) => key))].slice(0, SEPARATE_NAMES_MAX)
+  for (const name of names)
+    yield* addIfIgnored(
+      additions.filter(([, key]) => key === name),
+      load,
+    )
+  yield* addIfIgnored(
+    additions.filter(([, key]) => !names.includes(key)),
+    load,
+  )
+}
+
+/** Adds the fields if the content loads the same with them. */
+function* addIfIgnored(additions: readonly Addition[], load: () => unknown): Steps<boolean> {
+  const without = yield load
+  for (const addition of additions) defineField(...addition)
+  const changes = differencesBetween(without, yield load)
+  if (changes.length === 0) return true
+  for (const [holder, key] of additions) delete holder[key]
+  // A default can be random, or the current time.
+  const varying = new Set(differencesBetween(without, yield load).map(nameOf))
+  return changes.every((one) => varying.has(nameOf(one))) && additions.every((one) => defineField(...one))
 }
 
 /** For the index of each flagged item, the number of other items before it. */
@@ -171,14 +213,14 @@ function placesOf(flags: readonly boolean[]): Map<number, number> {
 function omissionOf(
   full: unknown,
   visible: unknown,
-  keeps: Filter,
+  found: Path[] = [],
   path: Path = [],
   ancestors: readonly unknown[] = [],
 ): Omission | undefined {
   if (!isObject(full) || !isObject(visible) || ancestors.includes(full)) return undefined
   const [fields, parts] = [[] as [string, unknown][], new Map<unknown, Omission>()]
   const enter = (key: unknown, child: unknown, shown: unknown, ...steps: string[]) => {
-    const part = isObject(child) && omissionOf(child, shown, keeps, [...path, ...steps], [...ancestors, full])
+    const part = isObject(child) && omissionOf(child, shown, found, [...path, ...steps], [...ancestors, full])
     if (part) parts.set(key, part)
   }
   const [items, shownItems] = [itemsOf(full), itemsOf(visible)]
@@ -190,15 +232,11 @@ function omissionOf(
   else if (isPlainObject(full) && isPlainObject(visible))
     for (const [key, value] of Object.entries(full)) {
       const shown = childOf(visible, key)
-      const describe = () => ({ path: [...path, key], value, gained: gainedBy(visible, full) })
       if (shown !== undefined) enter(key, value, shown, key)
-      else if (value !== undefined && keeps(key, describe)) fields.push([key, value])
+      else if (value !== undefined) fields.push([key, value])
     }
+  for (const [key] of fields) found.push([...path, key])
   return fields.length + parts.size > 0 ? { fields, parts } : undefined
-}
-
-function gainedBy(visible: Fields, full: Fields): Fields {
-  return Object.fromEntries(Object.entries(visible).filter(([key]) => childOf(full, key) === undefined))
 }
 
 /** The index in `items` of each shown object. A schema may have sorted, filtered or normalized them. */

@@ -12,18 +12,18 @@ import {
   type FieldChanges,
   fieldAt,
   lacks,
-  sourceDigestOf,
+  objectPathsIn,
   splitDigests,
 } from './declared-fields.js'
 import type { Path } from './differences.js'
 import { lossesBetween } from './losses.js'
-import { OmittedFields } from './omitted-fields.js'
+import { OmittedFields, omittedBetween } from './omitted-fields.js'
 import type { StateOptions } from './options.js'
 import { claimInstances, freezeInitial, isForeign, lend } from './shared-objects.js'
 import { invalidState, StateFormat } from './state-format.js'
 import { loadRefusal, StateUpgrade, UNCHANGED } from './state-upgrade.js'
 import type { StoredRecord } from './stored-record.js'
-import { copyOf, type Fields, isObject, isPlainObject, isPlainTree, shareObjects } from './values.js'
+import { copyOf, type Fields, isCopied, isObject, isPlainObject, isPlainTree, partsOf } from './values.js'
 
 type Mismatch = EventOf<'stateMismatch'>
 
@@ -33,9 +33,9 @@ export interface LoadedState {
   readonly declared: string | undefined
   /** Defined if the schema has omitted stored fields. */
   readonly omitted?: OmittedFields | undefined
-  /** The next load would differ, as with a random default. It must be stored before a handler sees it. */
+  /** It has defaults of the schema, or fields that a function has added. It must be stored before a handler sees it. */
   readonly isVolatile?: boolean
-  /** It has initial values or defaults, and storing them would not raise the version. */
+  /** It has initial values, and storing them would not raise the version. */
   readonly isFilledIn?: boolean
 }
 
@@ -110,7 +110,9 @@ export class StateType {
 
   /** For a message without a capture. It checks only the declared fields, so its cost does not follow the data. */
   copyForeignFields(value: object): void {
-    this.#objectPaths ??= this.#initial.objectPaths
+    const initial = this.#initial
+    this.#objectPaths ??=
+      initial instanceof StateFunction ? initial.objectPaths : objectPathsIn(initial.initial)
     for (const path of this.#objectPaths ?? []) {
       const field = fieldAt(value, path)
       if (isObject(field) && isForeign(field))
@@ -135,38 +137,45 @@ export class StateType {
     const [isOlder, migrates] = [record.version < this.version, this.migrates(record.version)]
     const stored = migrates ? await this.#migrated(decode(), record.version, owner) : decode()
     const changes = await this.#changesOf(stored, migrates ? decode() : stored, record, id, owner)
-    const upgrade = new StateUpgrade(format, owner, record, stored, changes)
-    if (!isOlder) upgrade.refuseUntrackedRename()
-    const validated = upgrade.validated.bind(upgrade)
-    const first = format.hasShape ? copyOf(await validated()) : stored
+    const upgrade = new StateUpgrade(format, owner, record.version, stored, changes)
+    const first = format.hasShape ? copyOf(await upgrade.validated()) : stored
     if (!isObject(first)) throw refuse([{ message: 'it is not an object', path: [] }])
-    let [value, isVolatile] = [first, false]
-    const body = format.hasShape && format.allowsTrailer ? format.encode(first, owner) : record.body
-    const isConverted = Buffer.compare(body, record.body) !== 0
-    if (isConverted && format.hasSchema) {
-      // Defaults may have applied. A second result shows whether they vary, or are shared instances of a class.
-      const second = (await validated()) as object
-      isVolatile = Buffer.compare(body, format.encode(second, owner)) !== 0
-      if (shareObjects(first, second)) value = await this.#recreated(first, body, owner)
-    }
+    // Only the top level of a constant is certain to be no data.
+    const isRedeclared = !this.isComputed && changes.retired[0]?.length === 1
+    const renameError = isRedeclared ? upgrade.renameError(first) : undefined
+    if (renameError !== undefined) throw renameError
+    const { defaults, hidden } = this.#effectsOfShape(upgrade.input, first, record, owner)
+    const value = defaults.length > 0 ? await this.#recreated(first, owner) : first
     const gaps = changes.gaps.filter(({ path }) => lacks(stored, path))
     await upgrade.fillGaps(value, this.isComputed ? copyOf : structuredClone)
-    const isFilled = gaps.some(({ path }) => !lacks(value, path))
-    // `migrate` gets the result of a codec, so it has dropped what the codec omits.
-    const mayOmit = migrates ? format.hasSchema : isConverted
-    const full = mayOmit ? (format.hasSchema ? stored : format.parse(record.body)) : undefined
-    const found = await upgrade.findOmitted(full, full && format.parse(format.encode(value, owner)))
     const migrated = migrates ? { content: stored, version: this.version } : undefined
-    const omitted =
-      found.omitted.length > 0 ? new OmittedFields(format, owner, found.consumed, migrated) : undefined
+    const omitted = hidden.length > 0 ? new OmittedFields(format, owner, migrated) : undefined
     const declared = this.#keepsMetadata ? changes.digests : undefined
     // A read must not raise the version.
     if (isOlder) return { value, declared, omitted }
-    await upgrade.refuseRename(found.omitted)
-    this.#warnOfMissing(owner, upgrade.unexplainedIn(value))
-    isVolatile ||= isFilled && this.isComputed
-    const hasDefaults = isConverted && lossesBetween(value, stored).some((loss) => loss.value === undefined)
-    return { value, declared, omitted, isVolatile, isFilledIn: isFilled || hasDefaults }
+    const doubtful = gaps.filter(
+      (gap) => gap.mayBeRenamed || (gap.kind === 'unknown' && lacks(value, gap.path)),
+    )
+    this.#warnOfMissing(owner, [
+      ...doubtful.map(({ path }) => path),
+      ...(omitted ? defaults.slice(0, 1) : []),
+    ])
+    const isFilledIn = gaps.some(({ path }) => !lacks(value, path))
+    const isVolatile = defaults.length > 0 || (isFilledIn && this.isComputed)
+    return { value, declared, omitted, isVolatile, isFilledIn }
+  }
+
+  /** The fields that the schema or codec has added, and those that it has omitted. */
+  #effectsOfShape(input: unknown, loaded: object, record: StoredRecord, owner: string) {
+    const { format } = this
+    const migrates = this.migrates(record.version)
+    // `migrate` gets the result of a codec, so it has dropped what the codec omits.
+    const isComparable = format.hasSchema || (format.hasShape && format.allowsTrailer && !migrates)
+    const body = isComparable ? format.encode(loaded, owner) : undefined
+    if (body === undefined || (!migrates && Buffer.compare(body, record.body) === 0))
+      return { defaults: [], hidden: [] }
+    const [full, visible] = [format.hasSchema ? input : format.parse(record.body), format.parse(body)]
+    return { defaults: omittedBetween(visible, full), hidden: omittedBetween(full, visible) }
   }
 
   async #changesOf(
@@ -185,14 +194,14 @@ export class StateType {
     if (!fields) return { gaps: [], retired: [], digests: record.declared }
     if (fields.digests === record.declared && stored === original)
       return { gaps: [], retired: [], digests: fields.digests }
-    const changes = fields.compare(stored, original, record)
-    return record.version < this.version ? { ...changes, retired: [] } : changes
+    return fields.compare(stored, original, record, record.version < this.version)
   }
 
-  /** Only the schema can copy an instance of a class. If it cannot, the next write is refused. */
-  async #recreated(value: Fields, body: Uint8Array, owner: string): Promise<Fields> {
+  /** A default may be a shared instance of a class. If the schema cannot copy it, the next write is refused. */
+  async #recreated(value: Fields, owner: string): Promise<Fields> {
+    if (partsOf(value).every((part) => !isObject(part) || isCopied(part))) return value
     try {
-      const copy = await this.format.restore(body, false, owner)
+      const copy = await this.format.restore(this.format.encode(value, owner), false, owner)
       return lossesBetween(value, copy).length === 0 ? (copy as Fields) : value
     } catch {
       return value
@@ -238,29 +247,24 @@ function has(value: object, key: string): boolean {
  * result may be a constant, through which one entity's data would reach another.
  */
 class StateFunction {
-  /** See `DeclaredFields`. They are those of the first result. */
+  /** Those of the first result. */
   objectPaths: readonly Path[] | undefined
-  readonly #source: string
-  readonly #sourceDigest: string
-  /** The digests that all results have had. They show a field that was added outside the function's own text. */
+  /** The digests that all results have had. */
   #common: readonly string[] | undefined
 
   constructor(
     private readonly compute: (id: string) => unknown,
     private readonly logger: Logger,
-  ) {
-    this.#source = String(compute)
-    this.#sourceDigest = sourceDigestOf(this.#source)
-  }
+  ) {}
 
   async call(id: string): Promise<DeclaredFields> {
     const { compute } = this
     const returned = compute(id)
     // Safety: a function may reuse its result, so a synchronous one is copied before any other call.
     const result = checkState(isThenable(returned) ? await returned : returned)
-    const fields = new DeclaredFields(copyOf(result), this.#source, result !== returned)
+    const fields = new DeclaredFields(copyOf(result), true)
     lend(result)
-    this.objectPaths ??= fields.objectPaths
+    this.objectPaths ??= objectPathsIn(result)
     const digests = new Set(splitDigests(fields.digests))
     this.#common = (this.#common ?? [...digests]).filter((digest) => digests.has(digest))
     return fields
@@ -272,16 +276,14 @@ class StateFunction {
     owner: string,
     declared: string | undefined,
   ): Promise<DeclaredFields | undefined> {
-    const known = new Set(splitDigests(declared ?? ''))
-    const hasChanged = (this.#common ?? [this.#sourceDigest]).some((digest) => !known.has(digest))
-    if (declared !== undefined && hasChanged)
-      return this.call(id).catch((error) => {
-        const what = `the state function has changed, so skein calls it to find the fields that the stored state of ${owner} lacks. It has failed`
-        throw invalidState(`${what}: ${textOf(error)}. ${UNCHANGED} it returns a value for this id`, error)
-      })
-    if (declared !== undefined && this.#common !== undefined) return undefined
-    // Nothing shows that a field is missing, so the stored state must not depend on this call.
+    const known = new Set(splitDigests(declared))
+    const isComplete = declared === undefined ? undefined : this.#common?.every((digest) => known.has(digest))
+    if (isComplete) return undefined
     return this.call(id).catch((err) => {
+      const what = `the stored state of ${owner} lacks a field of the state function's result, and that function has failed`
+      if (isComplete === false)
+        throw invalidState(`${what}: ${textOf(err)}. ${UNCHANGED} it returns a value for this id`, err)
+      // Nothing shows that a field is missing, so the stored state must not depend on this call.
       this.logger.warn(
         { unit: owner, err },
         `the state function has failed, so ${owner} loads as it was stored`,

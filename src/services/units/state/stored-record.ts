@@ -27,11 +27,19 @@ export interface StoredRecord extends Metadata {
   readonly version: number
 }
 
-const METADATA = json.object<Metadata>({
+/**
+ * Begins the digests of a `state` function's result. They are stored as `top`, which 0.9.0 ignores. Under `declared`,
+ * that release would add the nested fields that a handler has deleted.
+ */
+export const TOP_LEVEL_ONLY = '////'
+type StoredMetadata = Metadata & { readonly top?: string | undefined }
+
+const METADATA = json.object<StoredMetadata>({
   version: json.optional(json.count),
   alarmAtMs: json.optional(json.count),
   deleted: json.optional(json.list(json.text)),
   declared: json.optional(json.text),
+  top: json.optional(json.text),
   isInitial: json.optional(json.flag),
 })
 
@@ -56,13 +64,25 @@ export function needsHeader({ version, alarmAtMs }: Pick<StoredRecord, 'version'
 
 /** The result has its own buffer. */
 export function writeRecord(record: StoredRecord): Uint8Array {
-  const { body, deleted, declared, isInitial } = record
+  const { body, deleted, isInitial } = record
+  const top = record.declared?.startsWith(TOP_LEVEL_ONLY)
+    ? record.declared.slice(TOP_LEVEL_ONLY.length)
+    : undefined
+  const declared = top === undefined ? record.declared : undefined
   if (needsHeader(record))
     return new Uint8Array(
-      Buffer.concat([HEADER_START, json.encode(METADATA, record), Buffer.of(NEWLINE), body]),
+      Buffer.concat([
+        HEADER_START,
+        json.encode(METADATA, { ...record, declared, top }),
+        Buffer.of(NEWLINE),
+        body,
+      ]),
     )
-  if (deleted === undefined && declared === undefined && !isInitial) return new Uint8Array(body)
-  const metadata = deleted?.length || isInitial ? json.encode(METADATA, { deleted, isInitial }) : NO_BYTES
+  if (deleted === undefined && record.declared === undefined && !isInitial) return new Uint8Array(body)
+  const metadata =
+    deleted?.length || isInitial || top !== undefined
+      ? json.encode(METADATA, { deleted, top, isInitial })
+      : NO_BYTES
   const digests = declared === undefined ? NO_BYTES : tritsOf(declared)
   const digestBytes = digests.length + Math.sign(digests.length)
   const bytes = new Uint8Array(body.length + digestBytes + 1 + 8 * metadata.length + TRAILER_END.length)
@@ -138,7 +158,10 @@ function readHeader(bytes: Uint8Array): StoredRecord | undefined {
   const metadata = end < 0 ? undefined : json.decode(METADATA, bytes.subarray(HEADER_START.length, end))
   if (metadata === undefined) return undefined
   // When 0.8.0 changes only the alarm, it keeps the digests of a trailer in the body.
-  return (metadata.declared === undefined ? withDigests : recordOf)(bytes.subarray(end + 1), metadata)
+  return ((metadata.declared ?? metadata.top) === undefined ? withDigests : recordOf)(
+    bytes.subarray(end + 1),
+    metadata,
+  )
 }
 
 function readTrailer(bytes: Uint8Array): StoredRecord | undefined {
@@ -159,9 +182,16 @@ function packBits(bits: Uint8Array): Uint8Array {
 
 function recordOf(
   body: Uint8Array,
-  { version = 0, alarmAtMs, deleted, declared, isInitial }: Metadata,
+  { version = 0, alarmAtMs, deleted, declared, top, isInitial }: StoredMetadata,
 ): StoredRecord {
-  return { body, version, alarmAtMs, deleted, declared, isInitial }
+  return {
+    body,
+    version,
+    alarmAtMs,
+    deleted,
+    declared: top === undefined ? declared : TOP_LEVEL_ONLY + top,
+    isInitial,
+  }
 }
 
 function trailerStartOf(body: Uint8Array): number {

@@ -81,11 +81,6 @@ export function partsOf(value: unknown): unknown[] {
   return parts
 }
 
-export function shareObjects(a: unknown, b: unknown): boolean {
-  const objects = new Set<unknown>(partsOf(a).filter(isObject))
-  return partsOf(b).some((part) => objects.has(part))
-}
-
 export function isCollection(value: unknown): value is Map<unknown, unknown> | Set<unknown> {
   return types.isMap(value) || types.isSet(value)
 }

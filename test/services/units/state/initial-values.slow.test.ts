@@ -102,18 +102,29 @@ const FILLERS: [string, (n: number) => Options][] = [
 ]
 
 it.each<(typeof FILLERS)[number]>([
-  ...FILLERS,
+  FILLERS[0]!,
   ['migrate', (n) => ({ state: {}, version: 1, migrate: (old) => Object.assign(old, { v: { n } }) })],
-  [
-    'a codec',
-    (n) => ({ state: {}, schema: { ...jsonCodec(), decode: (bytes) => withDefault(n).parse(json(bytes)) } }),
-  ],
 ])('a field from %s is stored by an assignment, and not by a read', async (_, release) => {
   const { call, read, deploy } = await app({ state: {} })
   for (const id of ['anna', 'ben']) await call(set({ old: 1 }), id)
   await deploy(release(1))
   await call(({ v }) => Object.assign(v, { n: 1 }))
   await call(({ v }) => v.n, 'ben')
+  await deploy(release(2))
+  expect([await read(), await read('ben')]).toMatchObject([{ v: { n: 1 } }, { v: { n: 2 } }])
+})
+
+it.each<(typeof FILLERS)[number]>([
+  FILLERS[1]!,
+  [
+    'a codec',
+    (n) => ({ state: {}, schema: { ...jsonCodec(), decode: (bytes) => withDefault(n).parse(json(bytes)) } }),
+  ],
+])('a default of %s is stored once a handler has seen it', async (_, release) => {
+  const { call, read, deploy } = await app({ state: {} })
+  for (const id of ['anna', 'ben']) await call(set({ old: 1 }), id)
+  await deploy(release(1))
+  await read()
   await deploy(release(2))
   expect([await read(), await read('ben')]).toMatchObject([{ v: { n: 1 } }, { v: { n: 2 } }])
 })

@@ -90,7 +90,7 @@ function numbersIn(value: unknown): unknown[] {
 
 async function check(steps: readonly Step[], hasSchema: boolean, isFunction: boolean): Promise<void> {
   const releases: Release[] = [{ layout: new Map([[0, 'f0']]), migrations: [] }]
-  const { call, deploy, stored, test } = await app(optionsOf(releases[0]!, hasSchema, isFunction))
+  const { call, deploy, stored, test, events } = await app(optionsOf(releases[0]!, hasSchema, isFunction))
   /** The last acknowledged value of each field, and the path under which it was written. */
   const written = new Map(IDS.map((id) => [id, new Map<number, readonly [string, number]>()]))
   let [count, isRolledBack] = [0, false]
@@ -118,6 +118,8 @@ async function check(steps: readonly Step[], hasSchema: boolean, isFunction: boo
         const isFollowed =
           writtenAt === at || release.migrations.some(([from, to]) => from === writtenAt && to === at)
         if (isFollowed) expect(get(seen, at), `${id} ${at}`).toBe(last)
+        // A field that may replace another stays absent, with a warning.
+        else if (get(seen, at) === undefined) expect(events).toContainEqual(expect.stringMatching(/^missing/))
         else expect(get(seen, at), `${id} ${at}`).toBeTypeOf('number')
       }
       values.set(field, [path, value])
@@ -145,7 +147,9 @@ it.each([
   (hasSchema, isFunction) =>
     fc.assert(
       fc.asyncProperty(fc.array(step, { minLength: 10, maxLength: 10 }), async (steps) => {
-        await check(steps, hasSchema, isFunction)
+        // A function declares only its top level.
+        const isFlat = ({ change }: Step) => change !== 'addNested' && change !== 'nest'
+        await check(isFunction ? steps.filter(isFlat) : steps, hasSchema, isFunction)
       }),
       {
         numRuns: Number(process.env['SKEIN_RELEASE_RUNS'] ?? 3),

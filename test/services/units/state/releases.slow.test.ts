@@ -3,16 +3,14 @@ import { describe, expect, it, vi } from 'vitest'
 import { z } from 'zod'
 import { json, jsonCodec } from '../../../../src/node/index.js'
 import { writeRecord } from '../../../../src/services/units/state/stored-record.js'
-import { app, type Options, type State, set } from './app.js'
-
-const RENAMED = 'may have been renamed'
+import { app, type Handler, type Options, type State, set } from './app.js'
 
 describe.each([
   ['an object', 'sharded', (initial: object) => initial],
   ['a function', 'sharded', (initial: object) => () => initial],
   ['a function of a singleton', 'singleton', (initial: object) => () => initial],
 ] as const)('with %s', (_, kind, state) => {
-  it('an added field appears at any depth, and a deleted or dynamic one is left alone', async () => {
+  it('an added field appears, and a deleted or dynamic one is left alone', async () => {
     const limits = { monthly: 9, trial: true }
     const { call, read, deploy } = await app({ state: state({ limits, stock: {}, coupon: 'new' }) }, kind)
     await call((account) => {
@@ -24,7 +22,7 @@ describe.each([
       state: state({ limits: { ...limits, daily: { cents: 1 } }, stock: {}, coupon: 'new', log: [] }),
     })
     const expected = {
-      limits: { monthly: 9, daily: { cents: 1 } },
+      limits: typeof state({}) === 'function' ? { monthly: 9 } : { monthly: 9, daily: { cents: 1 } },
       stock: { pear: 1 },
       note: 'optional',
       log: [],
@@ -32,15 +30,29 @@ describe.each([
     expect(await read()).toEqual(expected)
   })
 
-  it('a rename is refused, and the migration of the error repairs it', async () => {
-    const { call, read, deploy } = await app({ state: state({ cents: 0, wallet: { id: 1 } }) }, kind)
+  it('a rename that the schema refuses is repaired by the migration of the error', async () => {
+    const { call, read, deploy } = await app({ state: state({ cents: 0 }) }, kind)
     await call(set({ cents: 100 }))
-    const next = { state: state({ wallet: { id: 1, balance: 0 } }) }
+    const next = { state: state({ balance: 0 }), schema: z.object({ balance: z.number() }) }
     await deploy(next)
     const error = await read().catch(String)
     const migration = /version: 1, (migrate.*return state })/.exec(error as string)![1]
     await deploy({ ...next, version: 1, ...new Function(`return { ${migration} }`)() })
-    expect(await read()).toEqual({ wallet: { id: 1, balance: 100 } })
+    expect(await read()).toEqual({ balance: 100 })
+  })
+
+  it('one variant of a union does not gain the field of another', async () => {
+    const release = (draft: object, shape: z.ZodRawShape): Options => ({
+      state: state({ kind: 'draft', ...draft }),
+      schema: z.union([
+        z.object({ kind: z.literal('draft'), ...shape }),
+        z.object({ kind: z.literal('sent') }),
+      ]),
+    })
+    const { call, deploy } = await app(release({}, {}), kind)
+    await call(set({ kind: 'sent' }))
+    await deploy(release({ editor: '' }, { editor: z.string() }))
+    expect(await call((letter, context) => context.save().then(() => letter))).toEqual({ kind: 'sent' })
   })
 
   it('keys that differ at each start are no rename', async () => {
@@ -52,31 +64,53 @@ describe.each([
   })
 })
 
-it('the computed keys of a function are data, and its other added fields appear', async () => {
-  const days = ['wed', 'tue', 'mon']
-  const release = (limits: object) => ({ state: () => ({ visits: { [days.pop()!]: 0 }, limits, n: 0 }) })
-  const { call, read, deploy } = await app(release({ monthly: 9 }))
+it('a top-level field of an object that gives way to a new one needs a version', async () => {
+  const { call, read, deploy } = await app({ state: { cents: 0, wallet: { id: 1 } } })
+  await call(set({ cents: 100 }))
+  await deploy({ state: { wallet: { id: 1, balance: 0 } } })
+  await expect(read()).rejects.toThrow('state.wallet.balance = state.cents; delete state.cents')
+})
+
+it('a function adds nothing in place of a field until the version rises', async () => {
+  const { call, read, deploy, events } = await app({ state: () => ({ n: 0, gift: 5 }) })
+  const state = () => ({ n: 0, trial: 3 })
   for (const n of [1, 2]) {
     await call(set({ n }))
-    await deploy(release({ monthly: 9, daily: 1 }))
-    expect(await read()).toEqual({ visits: { mon: 0 }, limits: { monthly: 9, daily: 1 }, n })
+    await deploy({ state })
+    expect(await read()).toEqual({ n, gift: 5 })
   }
+  await deploy({ state, version: 1 })
+  expect([await read(), events]).toEqual([{ n: 2, gift: 5, trial: 3 }, ['missing trial', 'missing trial']])
 })
 
-it('another branch of an unchanged function is no rename', async () => {
-  let isSale = true
-  const { call, read, deploy } = await app({ state: () => (isSale ? { n: 0, gift: 5 } : { n: 0, trial: 3 }) })
+it('an object that follows a function does not restore a nested field', async () => {
+  const initial = { vouchers: { welcome: 5 } }
+  const { call, read, deploy } = await app({ state: () => initial })
+  await call(({ vouchers }) => delete vouchers.welcome)
+  await deploy({ state: initial })
+  expect(await read()).toEqual({ vouchers: {} })
+})
+
+it('an added field that the schema lacks is not taken for a deleted one', async () => {
+  const { call, read, deploy } = await app({ state: { n: 0 } })
   await call(set({ n: 1 }))
-  isSale = false
-  await deploy()
-  expect(await read()).toEqual({ n: 1, gift: 5 })
+  const [state, schema] = [{ n: 0, limit: 9 }, z.object({ n: z.number() })]
+  await deploy({ state, schema })
+  await expect(call(set({ n: 2 }))).rejects.toThrow('limit, which its schema drops')
+  await deploy({ state, schema: schema.extend({ limit: z.number() }) })
+  expect(await read()).toEqual({ n: 1, limit: 9 })
 })
 
-it('the error of a changed function says why it ran for a stored state', async () => {
+it('a failure of the function stops only a state that is known to lack one of its fields', async () => {
   const { call, read, deploy } = await app({ state: () => ({ n: 0 }) })
-  await call(set({ n: 1 }))
-  await deploy({ state: () => Promise.reject(new Error('no row')) })
-  await expect(read()).rejects.toThrow(/state function has changed.*no row.*returns a value for this id/)
+  for (const id of ['anna', 'ben', 'cleo'])
+    await call((state, context) => [state.n++, context.passivate()], id)
+  await call(() => {}, 'dora')
+  await deploy({
+    state: async (id: string) => (id === 'ben' ? { n: 0, limit: 9 } : Promise.reject(new Error('no row'))),
+  })
+  expect([await read(), await read('ben')]).toEqual([{ n: 1 }, { n: 1, limit: 9 }])
+  await expect(read('cleo')).rejects.toThrow(/lacks a field.*no row.*returns a value for this id/)
 })
 
 it('a function runs for one stored state of an unchanged release, and its failure harms none', async () => {
@@ -121,21 +155,30 @@ it('a nested field is added where the schema requires it, but not to another var
 
 it.each<[string, (name: string) => Options]>([
   ['a default', (name) => ({ state: { [name]: 0 }, schema: z.object({ [name]: z.number().default(0) }) })],
-  ['a strict schema', (name) => ({ state: { [name]: 0 }, schema: z.strictObject({ [name]: z.number() }) })],
   ['only the schema', (name) => ({ state: {}, schema: z.object({ [name]: z.number().default(0) }) })],
-])('a rename is refused with %s', async (_, release) => {
-  const { call, read, deploy } = await app(release('cents'))
+])('a possible rename opens with %s, keeps the former value, and warns', async (_, release) => {
+  const { call, read, deploy, events, stored } = await app(release('cents'))
   await call(set({ cents: 100 }))
   await deploy(release('balance'))
-  await expect(read()).rejects.toThrow('state.balance = state.cents; delete state.cents')
+  expect([await read(), events]).toEqual([{ balance: 0 }, ['missing balance']])
+  expect(json((await stored())!)).toEqual({ balance: 0, cents: 100 })
 })
 
-it('a schema that converts the old field is no rename, and the old field is not kept', async () => {
+it.each<[string, z.ZodType]>([
+  ['prefers it', z.any().transform(({ n, count }) => ({ count: n ?? count }))],
+  [
+    'refuses both',
+    z.union([
+      z.object({ count: z.number(), n: z.undefined().optional() }),
+      z.object({ n: z.number(), count: z.undefined().optional() }).transform(({ n }) => ({ count: n })),
+    ]),
+  ],
+])('a write drops a converted field, and keeps other omitted ones, if the schema %s', async (_, schema) => {
   const { call, deploy, stored } = await app({ state: { n: 0 } })
-  await call(set({ n: 0 }))
-  await deploy({ state: { count: 0 }, schema: z.any().transform(({ n, count }) => ({ count: n ?? count })) })
+  await call(set({ n: 0, note: 'kept' }))
+  await deploy({ state: { count: 0 }, schema: schema as never })
   await call(set({ count: 5 }))
-  expect(json((await stored())!)).toEqual({ count: 5 })
+  expect(json((await stored())!)).toEqual({ count: 5, note: 'kept' })
 })
 
 describe('a record that cannot show deletions', () => {
@@ -159,13 +202,13 @@ describe('a record that cannot show deletions', () => {
     expect([await read(), events]).toEqual([{ sent: 'text' }, ['missing draft']])
   })
 
-  it('is refused as renamed only if it shows, like those of 0.8.0, that the absent field is new', async () => {
+  it('gains the fields that it shows to be new, like those of 0.8.0, and warns of a possible rename', async () => {
     const encode = (state: State) =>
       writeRecord({ body: Buffer.from(JSON.stringify(state)), version: 0, deleted: [] })
-    const { call, read, deploy } = await app({ state: {}, schema: { ...bare.schema, encode } })
+    const { call, read, deploy, events } = await app({ state: {}, schema: { ...bare.schema, encode } })
     await call(set({ cents: 100 }))
     await deploy({ state: { balance: 0 } })
-    await expect(read()).rejects.toThrow(RENAMED)
+    expect([await read(), events]).toEqual([{ cents: 100, balance: 0 }, ['missing balance']])
   })
 
   it('loads without a column that the row of an asynchronous function has gained', async () => {
@@ -185,7 +228,7 @@ describe('a record that cannot show deletions', () => {
     expect(await read()).toEqual(saved)
     const schema = z.looseObject({ a: z.number(), b: z.number().optional() })
     await deploy({ state: { ...state, a: 1, b: 2 }, schema })
-    expect([await read(), events]).toEqual([{ ...saved, a: 1 }, ['missing b']])
+    expect([await read(), events.at(-1)]).toEqual([{ ...saved, a: 1 }, 'missing b,stock.pear,phase.since'])
   })
 })
 
@@ -219,12 +262,25 @@ describe('a write keeps what an older schema omits', () => {
       lines.unshift({ sku: 'c', count: 1 })
       delete users.ben
     })
-    await call(({ users }) => void Object.assign(users, { anna: { n: 2 }, ben: { n: 0 } }))
+    await call((state) => {
+      state.users.anna.n = 2
+      state.users = { ...state.users, ben: { n: 0 } }
+    })
     expect(await upgraded()).toEqual({
       lines: [{ sku: 'c', count: 1 }, { ...b, count: 2 }, a],
       users: { anna: { n: 2, phone: '1' }, ben: { n: 0 } },
       at: 7,
     })
+  })
+
+  it.each<[string, Handler]>([
+    ['an object', ({ users }) => Object.assign(users, { anna: { n: 2 } })],
+    ['the owner of an equal object', set({ users: { anna: { n: 1 } } })],
+  ])('or is refused, if it replaces %s', async (_, replace) => {
+    const { call, upgraded } = await rolledBack({ schema: older })
+    await expect(call(replace)).rejects.toThrow('users.anna, whose stored field phone the schema omits')
+    await call((state) => void Object.assign(state, { users: structuredClone(state.users), lines: [] }))
+    expect(await upgraded()).toEqual({ ...saved, lines: [] })
   })
 
   it('or is refused, if a new item may be the copy of a stored one', async () => {

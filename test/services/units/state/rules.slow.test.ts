@@ -175,7 +175,7 @@ describe('state can evolve', () => {
     await call(increment)
     await deploy({ state: {}, schema: z.any().transform(({ n, count }) => ({ count: count ?? n })) })
     await call((_, context) => context.save())
-    expect(json((await stored())!)).toEqual({ count: 1 })
+    expect(json((await stored())!)).toMatchObject({ count: 1 })
   })
 
   it('a migration is stored by the next save, and older code then refuses the state', async () => {

@@ -3,7 +3,11 @@ import fc from 'fast-check'
 import { expect, it } from 'vitest'
 import { jsonCodec } from '../../../../src/messaging/codecs/json.js'
 import { STRUCTURED_CODEC } from '../../../../src/messaging/values/structured.js'
-import { readRecord, writeRecord } from '../../../../src/services/units/state/stored-record.js'
+import {
+  readRecord,
+  TOP_LEVEL_ONLY,
+  writeRecord,
+} from '../../../../src/services/units/state/stored-record.js'
 
 /** How release 0.4.0 reads a typed state. */
 const decodeWhole = (bytes: Uint8Array) => (bytes[0] === 0xff ? STRUCTURED_CODEC : jsonCodec()).decode(bytes)
@@ -12,7 +16,9 @@ const metadata = fc.record(
     version: fc.nat(1),
     alarmAtMs: fc.maxSafeNat(),
     deleted: fc.array(fc.string({ unit: 'binary' })),
-    declared: fc.base64String({ minLength: 4 }).map((text) => text.replaceAll('=', 'A')),
+    declared: fc
+      .tuple(fc.constantFrom('AAAA', TOP_LEVEL_ONLY), fc.base64String())
+      .map((parts) => parts.join('').replaceAll('=', 'A')),
     isInitial: fc.constant(true),
   },
   { requiredKeys: ['version'] },
