@@ -18,7 +18,7 @@ export interface StoredEntity {
   readonly deletedFields?: readonly string[] | undefined
   /** Digests of the fields that its release declared. They show which absent fields a later release has added. */
   readonly declaredFields?: string | undefined
-  /** The paths of the texts in `state` that stand for a `Date`. */
+  /** The paths of the texts in `state` that stand for a `Date`. Each must be an ISO 8601 time with an offset. */
   readonly dateFields?: readonly (readonly string[])[] | undefined
 }
 

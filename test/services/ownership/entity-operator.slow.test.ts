@@ -135,6 +135,33 @@ test('a deletion reports the state that the messages ahead of it have saved', as
   expect(await done(node.operator.entities('slow').delete('a'))).toBe(true)
 })
 
+test('an import converts every path in dateFields, or refuses the line', async () => {
+  const { node, done } = await threeNodes()
+  node.sharded('rides', { shards: 1, state: {}, handle() {} })
+  const stored = node.operator.entities('rides')
+  const importing = (at: unknown) => done(stored.import([{ id: 'a', state: { at }, dateFields: [['at']] }]))
+  const at = '2030-03-04T11:30:00.000Z'
+  for (const given of [
+    new Date(at),
+    '2030-03-04T11:30Z',
+    '2030-03-04T12:30:00,0001+01',
+    '20300304T0600-0530',
+  ]) {
+    await importing(given)
+    expect(await done(stored.show('a'))).toEqual({ id: 'a', state: { at }, dateFields: [['at']] })
+  }
+  for (const given of [
+    '2030-03-04T11:30',
+    '2030-03-04',
+    '2030-02-30T11:30Z',
+    '2030-03-04T25:30Z',
+    7,
+    null,
+    undefined,
+  ])
+    await expect(importing(given)).rejects.toThrow(/a time with an offset.* in state.at/)
+})
+
 test('what cannot be stored is refused', async () => {
   const { node, done } = await threeNodes()
   expect(() => node.operator.entities('rooms')).toThrow(/singleton or job that a member has started/)

@@ -22,7 +22,14 @@ import { shardQuery } from '../delivery/protocol.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { shardNumberOf, type UnitSender } from '../sharding/proxy.js'
 import { recordedShardCount } from '../sharding/shard-count.js'
-import { convertAt, dateFrom, dateMarksOf, datePathsIn, reviveDates } from '../state/json-dates.js'
+import {
+  convertAt,
+  dateFromIso,
+  dateMarksOf,
+  datePathsIn,
+  isPlainDate,
+  reviveDates,
+} from '../state/json-dates.js'
 import { lostInJson } from '../state/losses.js'
 import { readRecord, writeRecord } from '../state/stored-record.js'
 import { copyOf } from '../state/values.js'
@@ -298,10 +305,16 @@ function recordOf({
 }
 
 function encode(id: string, given: unknown, dateFields: StoredEntity['dateFields']): Uint8Array {
+  const state = dateFields === undefined ? given : copyOf(given)
+  for (const path of dateFields ?? [])
+    if (convertAt(state, [path], (value) => (isPlainDate(value) ? value : dateFromIso(value))) === 0)
+      throw new InvalidOptionError(
+        'entity',
+        id,
+        `a time with an offset, such as 2030-01-02T03:04:05Z, in ${['state', ...path].join('.')}, or dateFields without that path`,
+      )
   let fault: string
   try {
-    const state = dateFields === undefined ? given : copyOf(given)
-    convertAt(state, dateFields ?? [], dateFrom)
     const bytes = Buffer.from(JSON.stringify(state) + dateMarksOf(state))
     const loss = lostInJson(state)
     if (loss === undefined) return bytes

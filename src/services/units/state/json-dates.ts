@@ -12,6 +12,8 @@ const [START, STRING, DATE] = ['\r', ' ', '\t']
 const [START_BYTE, STRING_BYTE, DATE_BYTE] = Buffer.from(START + STRING + DATE)
 /** One validation reports at most 16 issues. */
 const ATTEMPTS_MAX = 64
+const ISO_TIME =
+  /^([+-]\d{6}|\d{4})-?(\d\d)-?(\d\d)T(\d\d)(?::?(\d\d)(?::?(\d\d)(?:[.,](\d+))?)?)?(?:Z|([+-]\d\d)(?::?(\d\d))?)$/i
 
 /** False for a subclass, and for a date with fields of its own. */
 export function isPlainDate(value: unknown): value is Date {
@@ -34,9 +36,29 @@ function looksLikeDate(value: unknown): value is string {
 }
 
 /** The date whose JSON is exactly this value, if there is one. */
-export function dateFrom(value: unknown): Date | undefined {
+function dateFrom(value: unknown): Date | undefined {
   const date = looksLikeDate(value) ? new Date(value) : undefined
   return date?.toJSON() === value ? date : undefined
+}
+
+/** The date of an ISO 8601 calendar date and time with an offset, in the basic or the extended format. */
+export function dateFromIso(value: unknown): Date | undefined {
+  const [
+    ,
+    year,
+    month,
+    day,
+    hours,
+    minutes = '00',
+    seconds = '00',
+    fraction = '0',
+    offset = '+00',
+    rest = '00',
+  ] = (typeof value === 'string' && ISO_TIME.exec(value)) || []
+  const midnight = `${year}-${month}-${day}T00:00Z`
+  const date = new Date(`${year}-${month}-${day}T${hours}:${minutes}:${seconds}.${fraction}${offset}:${rest}`)
+  // `Date` takes 30 February for a day in March.
+  return new Date(midnight).getUTCDate() === Number(day) && !isInvalidDate(date) ? date : undefined
 }
 
 /** The text that follows the JSON of `state`. It is empty if the state has no date. */
