@@ -13,3 +13,11 @@ it.each([
   onTestFinished(() => spy.mockRestore())
   expect(memoryLimitBytes()).toBe(expected)
 })
+
+it('ignores a figure that the runtime refuses to give', () => {
+  const spy = vi.spyOn(process, 'constrainedMemory').mockImplementation(() => {
+    throw new Error('no permission')
+  })
+  onTestFinished(() => spy.mockRestore())
+  expect(memoryLimitBytes()).toBe(totalmem())
+})
