@@ -228,7 +228,7 @@ function listedIn({ addressType, endpoints, ports }: EndpointSlice): ListedEndpo
     isTerminating: conditions?.terminating === true,
     // With `publishNotReadyAddresses`, `ready` is always true, and only `serving` shows the pod's readiness.
     isUnready: conditions?.ready === false || conditions?.serving === false,
-    isServing: conditions?.serving === true,
+    isServing: conditions?.serving !== false,
   }))
 }
 

@@ -3,7 +3,7 @@
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from 'vitest'
-import { notesOf } from '../../src/discovery/endpoint-notes.js'
+import { notesOf, terminatingOf } from '../../src/discovery/endpoint-notes.js'
 import {
   type KubernetesDiscoveryOptions,
   kubernetesDiscovery,
@@ -109,6 +109,12 @@ describe('the pods of a service', () => {
     api.slices.set('orders', [slice(conditions.map((each, at) => endpoint(`10.0.0.${at + 1}`, each)))])
     const points = await discovery().lookup(forever)
     expect(points.map((point) => notesOf(point).isUnready)).toEqual([false, false, true, true])
+  })
+
+  test('serve while they are being terminated, unless the slice says otherwise', async () => {
+    const conditions = [{ terminating: true }, { terminating: true, serving: false }]
+    api.slices.set('orders', [slice(conditions.map((each, at) => endpoint(`10.0.0.${at + 1}`, each)))])
+    expect(terminatingOf(await discovery().lookup(forever))).toEqual([{ host: '10.0.0.1' }])
   })
 
   test('count once when they have addresses of both families', async () => {
