@@ -13,6 +13,7 @@ import {
 } from '@opentelemetry/api'
 import { optionsCheck } from '../../base/options/argument.js'
 import { flag } from '../../base/options/checks.js'
+import { processWide } from '../../base/platform/process-wide.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
 import type { CallObserver } from '../../messaging/metering/call-meter.js'
@@ -106,6 +107,21 @@ const BUCKETS = [0.005, 0.01, 0.025, 0.05, 0.075, 0.1, 0.25, 0.5, 0.75, 1, 2.5, 
 const METHODS_MAX = 256
 /** The instances that a transport calls come and go, so calls to further ones are recorded without an address. */
 const SERVERS_MAX = 64
+/**
+ * The SDK keeps 2,000 series of an instrument, and strips all attributes from further ones. So an instrument has
+ * at most this many series with an address, and this many without one. Further calls keep only `error.type`.
+ */
+const SERIES_MAX = { withAddress: 1200, withMethod: 600 }
+
+/** The nodes of a process share the instruments of a meter, and so their series. */
+const SERIES = processWide(
+  'rpcSeries',
+  new WeakMap<Meter, Record<'in' | 'out', ReturnType<typeof seriesTests>>>(),
+)
+const seriesTests = () => ({
+  fitsAddress: firstOnes(SERIES_MAX.withAddress),
+  fitsMethod: firstOnes(SERIES_MAX.withMethod),
+})
 
 /** Records the calls that a node's meter counts in the histograms of OpenTelemetry's RPC conventions. */
 function rpcDurations(meter: Meter, node: MeteredNode, conventions: Conventions): CallObserver {
@@ -117,20 +133,26 @@ function rpcDurations(meter: Meter, node: MeteredNode, conventions: Conventions)
   }
   const isListed = firstOnes(METHODS_MAX)
   const isNamed = node.kind === 'transport' ? firstOnes(SERVERS_MAX) : () => true
+  const series = SERIES.get(meter) ?? { in: seriesTests(), out: seriesTests() }
+  SERIES.set(meter, series)
+  const nodeKey = JSON.stringify(node.labels)
   return (name, outcome, durationMs, peer) => {
     const { direction, type, unit } = name
-    const hasName = isListed(`${unit}\0${type}`)
+    const { fitsAddress, fitsMethod } = series[direction]
+    const method = `${unit}\0${type}`
+    const hasName = isListed(method)
+    const result = conventions.outcome(outcome)
+    const key = `${nodeKey}\0${Object.values(result)}\0${hasName && method}`
+    const address = peer && `${peer.address.host}:${peer.address.port}`
+    const hasAddress = address !== undefined && isNamed(address) && fitsAddress(`${key}\0${address}`)
+    const fits = hasAddress || fitsMethod(key)
     const attributes: Attributes = {
       ...node.labels,
       'rpc.system.name': 'skein',
-      'rpc.method': hasName ? methodOf(name) : '_OTHER',
-      ...(hasName && unit !== '' && { 'skein.unit': unit }),
-      ...(peer !== undefined &&
-        isNamed(`${peer.address.host}:${peer.address.port}`) && {
-          'server.address': peer.address.host,
-          'server.port': peer.address.port,
-        }),
-      ...conventions.outcome(outcome),
+      'rpc.method': fits && hasName ? methodOf(name) : '_OTHER',
+      ...(fits && hasName && unit !== '' && { 'skein.unit': unit }),
+      ...(hasAddress && { 'server.address': peer!.address.host, 'server.port': peer!.address.port }),
+      ...((fits || 'error.type' in result) && result),
     }
     histograms[direction].record(durationMs / 1000, attributes)
   }

@@ -86,6 +86,22 @@ describe('RPC duration histograms', () => {
     expect(Object.keys(await read('rpc.client.call.duration'))).toHaveLength(257)
     await meterProvider.shutdown()
   })
+
+  it("stay below the SDK's limit of series, and keep error.type", async () => {
+    const { meterProvider, read } = memoryMetrics()
+    nodes = new Nodes('memory')
+    const all = await nodes.form(4)
+    for (const node of all) meterCluster(node, { meterProvider })
+    for (const from of all)
+      for (const to of all)
+        await Promise.allSettled(
+          Array.from({ length: 250 }, (_, i) => from.request(to.self, `topic-${i}`, '')),
+        )
+    const series = Object.keys(await read('rpc.client.call.duration'))
+    expect(series.filter((attributes) => !attributes.includes('ERR_SKEIN_NO_HANDLER'))).toEqual([])
+    expect(series).toContain('skein,_OTHER,ERR_SKEIN_NO_HANDLER')
+    await meterProvider.shutdown()
+  })
 })
 
 describe('spans', () => {
