@@ -155,7 +155,7 @@ export const ROUTES = {
   '/metrics': get('Get Prometheus metrics', {
     200: ['The metrics in the Prometheus text format.', TEXT, 'text/plain'],
     ...JOINED,
-    501: 'The package prom-client is not installed.',
+    501: 'Neither @prometheus-io/client nor prom-client is installed.',
   }),
   '/events': get(
     'Stream a snapshot of the cluster, then every later event',

@@ -10,4 +10,9 @@ export const files = [
   fileURLToPath(new URL('../operate/management/openapi.json', import.meta.url)),
 ]
 
-export const optionalPeers = () => [import('node-cron'), import('prom-client'), import('uWebSockets.js')]
+export const optionalPeers = () => [
+  import('@prometheus-io/client'),
+  import('node-cron'),
+  import('prom-client'),
+  import('uWebSockets.js'),
+]

@@ -1,16 +1,12 @@
-/** Serves `/metrics`. The optional prom-client package is loaded on the first request. */
+/** Serves `/metrics`. The optional Prometheus client is loaded on the first request. */
 
-import { importPackage } from '../../base/package-files.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { ObservedTransport } from '../../messaging/observed/observed-transport.js'
-import type { Collected, PromClient } from '../metrics/collecting.js'
+import { installedClient, type MetricsRegistry } from '../metrics/client-package.js'
+import type { Collected } from '../metrics/collecting.js'
 import { type Reply, refusal, reply } from './exchange.js'
 
-/** The part of prom-client's `Registry` that the server uses. */
-export interface MetricsRegistry {
-  readonly contentType: string
-  metrics(): Promise<string>
-}
+export type { MetricsRegistry }
 
 type Measured = Membership | ObservedTransport
 
@@ -27,17 +23,15 @@ export class Metrics {
     this.#registry = registry
   }
 
+  get isAvailable(): boolean {
+    return (this.#registry ?? installedClient()) !== undefined
+  }
+
   async reply(cluster: Measured): Promise<Reply> {
+    if (!this.#collected && !this.isAvailable)
+      return refusal(501, 'notInstalled', 'install @prometheus-io/client or prom-client to enable metrics')
     this.#collected ??= this.#collect(cluster)
-    let collected: Collected
-    try {
-      collected = await this.#collected
-    } catch (error) {
-      const { code } = error as NodeJS.ErrnoException
-      if (code !== 'ERR_MODULE_NOT_FOUND') throw error
-      return refusal(501, 'notInstalled', 'install the prom-client package to enable metrics')
-    }
-    const { registry } = collected
+    const { registry } = await this.#collected
     return reply(200, registry.contentType, await registry.metrics())
   }
 
@@ -60,13 +54,11 @@ export class Metrics {
   }
 
   async #collect(cluster: Measured): Promise<Collected> {
-    const [client, { collectWith }, { meteredNode, meteredTransport }] = await Promise.all([
-      importPackage('prom-client') as Promise<PromClient>,
+    const [{ collect }, { meteredNode, meteredTransport }] = await Promise.all([
       import('../metrics/collecting.js'),
       import('../metrics/metered-node.js'),
     ])
-    const registry = this.#registry as Collected['registry'] | undefined
     const node = 'operator' in cluster ? meteredNode(cluster, '_') : meteredTransport(cluster, '_')
-    return collectWith(client, node, registry === undefined ? {} : { registry })
+    return collect(node, this.#registry)
   }
 }

@@ -48,7 +48,7 @@ export interface ManagementOptions {
   readonly host?: 'auto' | 'uws' | 'http' | undefined
   /** Whether to serve the dashboard at `/`. Default: true. */
   readonly dashboard?: boolean | undefined
-  /** A prom-client `Registry` to add this node's metrics to and serve at `/metrics`. Default: a new one. */
+  /** A Prometheus client's `Registry` to add this node's metrics to and serve at `/metrics`. Default: a new one. */
   readonly registry?: MetricsRegistry | undefined
   /** A structured logger, such as `pino`. Default: no logging. */
   readonly logger?: Logger | undefined
@@ -104,7 +104,7 @@ const certificates: Check<TlsOptions | true | undefined> = (value, path) =>
 const registry: Check<MetricsRegistry> = (value, path) => {
   const { metrics, getSingleMetric } = (value ?? {}) as Partial<Record<string, unknown>>
   if (typeof metrics === 'function' && typeof getSingleMetric === 'function') return value as MetricsRegistry
-  throw new InvalidOptionError(path, value, 'a Registry of prom-client')
+  throw new InvalidOptionError(path, value, 'a Registry of prom-client or @prometheus-io/client')
 }
 
 export const MANAGEMENT_NAMES = namesOf<ManagementOptions>({

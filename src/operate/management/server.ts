@@ -3,7 +3,6 @@ import { formatAddress } from '../../base/address.js'
 import { checkOptions, optionsCheck } from '../../base/options/argument.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { synchronous } from '../../base/options/predicate.js'
-import { isInstalled } from '../../base/package-files.js'
 import { failingCallsOf } from '../../cluster/diagnostics/failing-calls.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
@@ -161,7 +160,7 @@ async function open(
   })
   const host = await openHost({ ...options, tls }, router, limits)
   // The first scrape then includes the calls before it.
-  if (isInstalled('prom-client')) metrics.measureCalls(node.measured())
+  if (metrics.isAvailable) metrics.measureCalls(node.measured())
   let closing: Promise<void> | undefined
   const { port, name } = host
   return {

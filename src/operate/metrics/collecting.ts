@@ -1,22 +1,21 @@
-/** Registers the metrics with prom-client. The caller passes the module in, because it is optional. */
+/** Registers the metrics with a registry of `prom-client` or its successor, `@prometheus-io/client`. */
 
-import type { Counter, Gauge, Registry } from 'prom-client'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import { requireHere } from '../../base/package-files.js'
 import { processWide } from '../../base/platform/process-wide.js'
-import { CALL_METRICS, type CallMetric } from './calls.js'
+import { CALL_METRICS, type CallMetric, type CallSample } from './calls.js'
 import { METRICS } from './catalogue.js'
+import { installedClient, type MetricsRegistry, type Registry } from './client-package.js'
 import { eachValue, isOf, type Metric, type Unit } from './metric.js'
 import type { MeteredNode } from './reading.js'
 
-export type PromClient = typeof import('prom-client')
-
-export interface CollectOptions {
+export interface CollectOptions<R extends MetricsRegistry = Registry> {
   /** The registry to add the metrics to. Default: a new one. */
-  readonly registry?: Registry
+  readonly registry?: R
 }
 
-export interface Collected {
-  readonly registry: Registry
+export interface Collected<R extends MetricsRegistry = Registry> {
+  readonly registry: R
   /** Removes this node's metrics from the registry. Idempotent. */
   stop(): void
 }
@@ -24,9 +23,9 @@ export interface Collected {
 /** The nodes of each registry, keyed by its first skein metric. All of them share the metric objects. */
 const collected = processWide('collectedNodes', new WeakMap<object, Set<MeteredNode>>())
 
-export function collectWith(client: PromClient, node: MeteredNode, options: CollectOptions): Collected {
-  const registry = options.registry ?? new client.Registry()
-  const nodes = register(client, registry, node)
+export function collect(node: MeteredNode, given?: MetricsRegistry): Collected {
+  const registry = (given ?? newRegistry()) as Registry
+  const nodes = register(registry, node)
   for (const other of nodes) if (keyOf(other) === keyOf(node) && hasClosed(other)) nodes.delete(other)
   nodes.add(node)
   const stopMeasuring = node.measureCalls()
@@ -38,6 +37,16 @@ export function collectWith(client: PromClient, node: MeteredNode, options: Coll
       for (const name of NAMES) registry.removeSingleMetric(name)
     },
   }
+}
+
+function newRegistry(): Registry {
+  const name = installedClient()
+  if (name !== undefined) return new (requireHere(name).Registry)()
+  throw new InvalidOptionError(
+    'registry',
+    undefined,
+    'a registry, or install @prometheus-io/client or prom-client',
+  )
 }
 
 const UNITS: Readonly<Record<Unit, string>> = { s: '_seconds', By: '_bytes' }
@@ -55,7 +64,7 @@ function nodesIn(registry: Registry): Set<MeteredNode> | undefined {
 }
 
 /** Adds the metrics that this kind of node has and the registry lacks. */
-function register(client: PromClient, registry: Registry, node: MeteredNode): Set<MeteredNode> {
+function register(registry: Registry, node: MeteredNode): Set<MeteredNode> {
   const known = nodesIn(registry)
   const has = (name: string) => registry.getSingleMetric(name) !== undefined
   const taken = known === undefined ? NAMES.find(has) : undefined
@@ -63,9 +72,11 @@ function register(client: PromClient, registry: Registry, node: MeteredNode): Se
     throw new InvalidOptionError('registry', taken, 'a registry in which no other metric has this name')
   const nodes = known ?? new Set<MeteredNode>()
   for (const metric of METRICS)
-    if (isOf(metric, node) && !has(prometheusName(metric))) make(client, metric, registry, nodes)
+    if (isOf(metric, node) && !has(prometheusName(metric)))
+      add(registry, { ...metric, name: prometheusName(metric) }, nodes, (one) => samplesOf(metric, one))
   for (const metric of CALL_METRICS)
-    if (isOf(metric, node) && !has(metric.name)) registry.registerMetric(ofCalls(metric, nodes))
+    if (isOf(metric, node) && !has(metric.name))
+      add(registry, metric, nodes, (one) => metric.read(one.calls()))
   collected.set(registry.getSingleMetric(NAMES[0]!)!, nodes)
   return nodes
 }
@@ -87,44 +98,29 @@ function hasClosed(node: MeteredNode): boolean {
   return (live ?? transport ?? client) === undefined
 }
 
-function make(
-  client: PromClient,
-  metric: Metric,
-  registry: Registry,
-  nodes: ReadonlySet<MeteredNode>,
-): Gauge | Counter {
-  const labelNames = ['skein_cluster', 'skein_node', ...(metric.label === undefined ? [] : [metric.label])]
-  const common = { name: prometheusName(metric), help: metric.help, labelNames, registers: [registry] }
-  if (metric.kind === 'gauge')
-    return new client.Gauge({
-      ...common,
-      collect() {
-        this.reset()
-        for (const node of distinct(nodes))
-          eachValue(metric, node, (labels, value) => this.set(labels, value))
-      },
-    })
-  return new client.Counter({
-    ...common,
-    // A prom-client counter cannot be set, so reset it and add the node's total.
-    collect() {
-      this.reset()
-      for (const node of distinct(nodes)) eachValue(metric, node, (labels, value) => this.inc(labels, value))
-    },
-  })
+function samplesOf(metric: Metric, node: MeteredNode): CallSample[] {
+  const samples: CallSample[] = []
+  eachValue(metric, node, (labels, value) => samples.push({ labels, value }))
+  return samples
 }
 
-/** prom-client's `Histogram` cannot take finished buckets, so this implements what a registry needs of a metric. */
-function ofCalls({ name, kind: type, help, read }: CallMetric, nodes: ReadonlySet<MeteredNode>): Gauge {
+/** The client's own classes cannot take finished totals or buckets, so this implements what a registry needs. */
+function add(
+  registry: Registry,
+  { name, kind: type, help }: Pick<CallMetric, 'name' | 'kind' | 'help'>,
+  nodes: ReadonlySet<MeteredNode>,
+  read: (node: MeteredNode) => readonly CallSample[],
+): void {
   const metric = {
     name,
     type,
+    help,
     reset() {},
     async get() {
       // An OpenMetrics registry changes the name of a counter.
       const name: string = metric.name
       const values = [...distinct(nodes)].flatMap((node) =>
-        read(node.calls()).map(({ suffix = '', labels, value }) => ({
+        read(node).map(({ suffix = '', labels, value }) => ({
           metricName: name + suffix,
           labels: { ...node.labels, ...labels },
           value,
@@ -133,5 +129,5 @@ function ofCalls({ name, kind: type, help, read }: CallMetric, nodes: ReadonlySe
       return { name, type, help, values, aggregator: 'sum' }
     },
   }
-  return metric as unknown as Gauge
+  registry.registerMetric(metric as never)
 }

@@ -1,5 +1,5 @@
 /**
- * `skein/prometheus`: exports a node's metrics through `prom-client`.
+ * `skein/prometheus`: exports a node's metrics through `@prometheus-io/client` or `prom-client`.
  *
  * ```ts
  * const { registry } = collectCluster(cluster)

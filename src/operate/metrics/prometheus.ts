@@ -1,10 +1,10 @@
-/** The entry point for applications that have installed `prom-client`. */
-import * as client from 'prom-client'
+/** The entry point for applications that serve their metrics themselves. */
 import { optionsCheck } from '../../base/options/argument.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { MessageTransport } from '../../messaging/message-transport.js'
 import type { ClusterClient } from '../client/client.js'
-import { type Collected, type CollectOptions, collectWith } from './collecting.js'
+import type { MetricsRegistry, Registry } from './client-package.js'
+import { type Collected, type CollectOptions, collect } from './collecting.js'
 import { meteredNode } from './metered-node.js'
 
 const checkOptionNames = optionsCheck<CollectOptions>({ registry: true })
@@ -17,10 +17,14 @@ const checkOptionNames = optionsCheck<CollectOptions>({ registry: true })
  *
  * Throws `ERR_SKEIN_INVALID_OPTION`, and changes nothing, if the registry has other metrics with these names.
  */
+export function collectCluster<R extends MetricsRegistry = Registry>(
+  cluster: Membership | MessageTransport | ClusterClient,
+  options?: CollectOptions<R>,
+): Collected<R>
 export function collectCluster(
   cluster: Membership | MessageTransport | ClusterClient,
   options: CollectOptions = {},
 ): Collected {
-  options = checkOptionNames(options)
-  return collectWith(client, meteredNode(cluster, '_'), options)
+  const { registry } = checkOptionNames(options)
+  return collect(meteredNode(cluster, '_'), registry)
 }

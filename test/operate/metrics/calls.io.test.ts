@@ -1,5 +1,6 @@
 /** The metrics of the application's calls. */
 
+import { Registry as SuccessorRegistry } from '@prometheus-io/client'
 import { Registry } from 'prom-client'
 import { expect, test, vi } from 'vitest'
 import { requireHere } from '../../../src/base/package-files.js'
@@ -129,7 +130,18 @@ test('a client counts its requests and its calls to entities, and has no metrics
   ])
 })
 
-test('without prom-client, the management server measures nothing until it is asked for calls', async () => {
+test('@prometheus-io/client works instead of prom-client', async () => {
+  await using node = await joinCluster({ name: 'shop', listen: '127.0.0.1:0' })
+  using _ = vi.spyOn(requireHere, 'resolve').mockImplementation((name) => {
+    if (name === 'prom-client') throw new Error('not installed')
+    return name
+  })
+  expect(collectCluster(node).registry).toBeInstanceOf(SuccessorRegistry)
+  const { registry } = collectCluster(node, { registry: new SuccessorRegistry() })
+  expect(await registry.metrics()).toMatch(/^skein_ready\{.*\} 1$/m)
+})
+
+test('without a Prometheus client, the management server measures nothing until it is asked for calls', async () => {
   await using node = await joinCluster({ name: 'shop', listen: '127.0.0.1:0' })
   using _ = vi.spyOn(requireHere, 'resolve').mockImplementation(() => {
     throw new Error('not installed')
