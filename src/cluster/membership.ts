@@ -248,4 +248,5 @@ export interface Membership extends Messaging<NodeReference>, AsyncDisposable, E
   counters(): Readonly<Record<string, number>>
 }
 
-export type ExitTask = () => Promise<void> | void
+// The result lets a new promise's `resolve` fit both `resolve()` and `server.close(resolve)`.
+export type ExitTask = () => Promise<void | Error> | void

@@ -28,6 +28,11 @@ const CONSUMER = `
     }
     return seen
   }
+  export function closeAtExit(cluster: Cluster, server: import('node:http').Server): void {
+    cluster.beforeExit(() => new Promise((resolve) => server.close(resolve)))
+    cluster.beforeExit(() => new Promise((resolve) => server.close(() => resolve())))
+  }
+  export { collectCluster } from 'skein/prometheus' // without a Prometheus client
   // @ts-expect-error a misspelt option is an error
   export const wrong = joinCluster({ name: 'typed', listen: '127.0.0.1:0', sedes: [] })
   export const program: LoadProgram<{ lots: number }> = {
