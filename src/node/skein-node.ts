@@ -274,7 +274,8 @@ export class SkeinNode extends MemberNode implements Cluster {
     const { directory, coordination, units, locks } = this.#services
     this.directory = directory
     this.snapshots = snapshots ?? this.#services.snapshots
-    if (snapshots !== undefined) identifyDirectClaims(runtime)
+    if (snapshots !== undefined)
+      identifyDirectClaims(runtime, { directory, acceptsOlder: acceptOlderSnapshots })
     this.#waits = new Waits(
       { runtime, directory, coordination, units, locks },
       () => this.#services.diskFault,
@@ -283,7 +284,14 @@ export class SkeinNode extends MemberNode implements Cluster {
     const disk = { isDurable: storage !== undefined, formerNodeIds: () => this.#services.formerNodeIds }
     this.#registry = new NodeRegistry(runtime, this.directory, { cluster, nodeSecret, ...disk })
     const topicOf = (name: string) => this.topics.ofMessages(name)
-    this.#sessions = sessionsOn({ runtime, topicOf, storage, messageBytesMax, rejoins: options.rejoin })
+    this.#sessions = sessionsOn({
+      runtime,
+      topicOf,
+      storage,
+      messageBytesMax,
+      rejoins: options.rejoin,
+      faults: units.faults,
+    })
     this.#lazyServices = new LazyServices(
       runtime,
       this.directory,

@@ -3,9 +3,15 @@ import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { addClaimant, type Claimant, withClaimant } from '../snapshots/model/claimant.js'
 import type { SnapshotStore } from '../snapshots/snapshot-store.js'
 
+type LossGuard = Pick<Claimant, 'directory' | 'acceptsOlder'>
+
 /** Wraps `store`, so that each claim and read carries the description. */
-export function identifiedStore(store: SnapshotStore, runtime: ServiceRuntime): SnapshotStore {
-  const claimant = claimantFor(runtime)
+export function identifiedStore(
+  store: SnapshotStore,
+  runtime: ServiceRuntime,
+  lossGuard: LossGuard,
+): SnapshotStore {
+  const claimant = claimantFor(runtime, lossGuard)
   return {
     claim: (unit, owner, fence) => store.claim(unit, withClaimant(owner, claimant), fence),
     history: (unit) => store.history(unit, withClaimant(runtime.cluster.self, claimant)),
@@ -15,17 +21,18 @@ export function identifiedStore(store: SnapshotStore, runtime: ServiceRuntime): 
 }
 
 /** Describes the node also in the claims that the application makes itself, until the node closes. */
-export function identifyDirectClaims(runtime: ServiceRuntime): void {
+export function identifyDirectClaims(runtime: ServiceRuntime, lossGuard: LossGuard): void {
   const { cluster } = runtime
   cluster.once('listening', () => {
-    const remove = addClaimant(claimantFor(runtime), () => cluster.self)
+    const remove = addClaimant(claimantFor(runtime, lossGuard), () => cluster.self)
     cluster.closed.then(remove, remove)
   })
 }
 
-function claimantFor(runtime: ServiceRuntime): Claimant {
+function claimantFor(runtime: ServiceRuntime, lossGuard: LossGuard): Claimant {
   const warned = new Set<string>()
   return {
+    ...lossGuard,
     get cluster() {
       return runtime.cluster.state.cluster
     },

@@ -147,11 +147,14 @@ export class Services {
     this.#replicated = this.#createReplicatedStore(resources)
     // A node that holds no snapshots still counts in the quorum of the index of their holders.
     if (this.#replicated === undefined) witnessSnapshots(runtime, directory, authority)
-    this.snapshots = resources.snapshots ? identifiedStore(resources.snapshots, runtime) : this.#replicated
+    const { snapshots, acceptOlderSnapshots: acceptsOlder } = resources
+    this.snapshots = snapshots
+      ? identifiedStore(snapshots, runtime, { directory, acceptsOlder })
+      : this.#replicated
     runtime.cluster.handle(JOIN_CHECK_TOPIC, () => {})
-    this.#storeAccess = resources.snapshots && new StoreAccess(runtime, resources.snapshots)
+    this.#storeAccess = snapshots && new StoreAccess(runtime, snapshots)
     if (this.#storeAccess === undefined) serveWithoutStore(runtime)
-    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, resources.acceptOlderSnapshots)
+    this.#monitor = this.snapshots && this.#monitorStore(this.snapshots, acceptsOlder)
     this.coordination = new Coordination(runtime, authority, identity.uid)
     this.units = new UnitService(
       {

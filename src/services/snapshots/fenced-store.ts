@@ -74,6 +74,8 @@ export class FencedStore implements SnapshotStore {
       const takeover = (fence > 0 && this.#backend.takeover?.()) || this.#backend
       const record = await takeover.look(unit, true)
       const cluster = this.#clusterField(unit, owner, record)
+      const claimant = claimantOf(owner)
+      if (claimant) await this.#backend.checkLoss?.(unit, record, claimant, true)
       // Uids rise only within a cluster. After a clock was set back, a legitimate owner may have a lower one.
       // So a claim with a `fence` is checked only if this incarnation has claimed the unit before.
       const mayBeReplaced =
@@ -109,11 +111,12 @@ export class FencedStore implements SnapshotStore {
     reader?: SnapshotOwner,
     countMax = Number.POSITIVE_INFINITY,
   ): Promise<readonly Snapshot[]> {
-    const { claim, snapshots } = await this.#backend.look(checkUnit(unit, 'unit'))
+    const record = await this.#backend.look(checkUnit(unit, 'unit'))
     const claimant = reader && claimantOf(reader)
-    if (claimant) this.#backend.checkCluster?.(unit, claim, claimant.cluster)
+    if (claimant) this.#backend.checkCluster?.(unit, record.claim, claimant.cluster)
+    if (claimant) await this.#backend.checkLoss?.(unit, record, claimant, false)
     const found: Snapshot[] = []
-    for (const meta of snapshots) {
+    for (const meta of record.snapshots) {
       const bytes = await this.#backend.read(unit, meta)
       if (bytes !== undefined) found.push(snapshotOf(unit, meta, bytes))
       if (found.length >= countMax) break

@@ -30,6 +30,8 @@ test('cluster, sentinel and legacy clients of redis are rejected at once', () =>
     expect(() => redisSnapshots(client as never)).toThrow(/createClient/)
 })
 
+const NEW_NODE = { directory: { get: () => undefined, put: () => {} }, acceptsOlder: false }
+
 describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', () => {
   let end = async (): Promise<void> => {}
   let url = ''
@@ -114,6 +116,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     const claim = await store.claim(
       'job',
       withClaimant(ownerOf('a'), {
+        ...NEW_NODE,
         cluster,
         warn: (kind) => void warnings.push(kind),
       }),
@@ -208,7 +211,7 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
     const store = redisSnapshots(await open(), { prefix })
     await visit(store, 'one')
     await expect(visit(store, 'two')).rejects.toThrow('formerCluster: "one"')
-    const reader = withClaimant(ownerOf('a'), { cluster: 'two', warn: () => {} })
+    const reader = withClaimant(ownerOf('a'), { ...NEW_NODE, cluster: 'two', warn: () => {} })
     await expect(store.history('job', reader)).rejects.toThrow('formerCluster: "one"')
     expect(await visit(redisSnapshots(await open(), { prefix, formerCluster: 'one' }), 'two')).toEqual([
       'one',
@@ -217,23 +220,60 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
   })
 
   const SYNCED = { appendonly: 'yes', appendfsync: 'always', 'no-appendfsync-on-rewrite': 'no' }
+  const sync = async (admin: Awaited<ReturnType<typeof connect>>) => {
+    await admin.configSet({ ...SYNCED, 'rdb-key-save-delay': '0' })
+    const idle = /aof_rewrite_in_progress:0\s+aof_rewrite_scheduled:0/
+    await expect.poll(() => admin.info('persistence'), { timeout: 20_000 }).toMatch(idle)
+  }
+
+  // This must be the first rewrite of the server.
+  test('refuses claims until the first rewrite of the append-only file has ended', async () => {
+    const admin = await connect()
+    const claim = () => redisSnapshots(admin, { prefix: 'rewrite/' }).claim('job', ownerOf('a'))
+    await admin.set('slow', 'key')
+    await admin.configSet({ appendonly: 'no', 'rdb-key-save-delay': '60000000' })
+    await admin.configSet(SYNCED)
+    await expect(claim()).rejects.toThrow('first rewrite')
+    await admin.configSet({ appendonly: 'no' })
+    await sync(admin)
+    await admin.configSet({ 'rdb-key-save-delay': '60000000' })
+    await admin.bgRewriteAof()
+    expect((await claim()).fence).toBe(1)
+    await admin.configSet({ appendonly: 'no' })
+    await sync(admin)
+  })
+
+  test('tells lost data from a new keyPrefix', async () => {
+    const prefixes = new Map<string, string>()
+    const directory = { get: (key: string) => prefixes.get(key), put: prefixes.set.bind(prefixes) }
+    const owner = withClaimant(ownerOf('a'), { ...NEW_NODE, directory, cluster: 'one', warn: () => {} })
+    const claim = async (keyPrefix: string) =>
+      redisSnapshots(await connect({ keyPrefix })).claim('lost', owner)
+    const admin = await connect()
+    await claim('first:')
+    await admin.del(await admin.keys('first:*'))
+    await expect(claim('first:')).rejects.toThrow('has lost the data')
+    expect((await claim('second:')).fence).toBe(1)
+  })
 
   test.each(clients)('refuses claims with %s while Redis does not sync its writes', async (name, open) => {
     const [admin, client, prefix] = [await connect(), await open(), `unsynced-${name}/`]
-    onTestFinished(async () => void (await admin.configSet(SYNCED)))
+    onTestFinished(() => sync(admin))
     const claim = (acceptUnsyncedWrites?: boolean) =>
       redisSnapshots(client, { prefix, acceptUnsyncedWrites }).claim('job', ownerOf('a'))
     const lossy = { appendfsync: 'everysec', 'no-appendfsync-on-rewrite': 'yes', appendonly: 'no' }
     for (const [i, [setting, value]] of Object.entries(lossy).entries()) {
       await admin.configSet({ ...SYNCED, [setting]: value })
-      await expect(claim()).rejects.toThrow(new RegExp(`${setting} ${value}.*acceptUnsyncedWrites`))
+      await expect(claim()).rejects.toThrow(
+        new RegExp(`${setting} ${value}.*CONFIG SET.*acceptUnsyncedWrites`),
+      )
       expect((await claim(true)).fence).toBe(i + 1)
     }
   })
 
   test('uses INFO if CONFIG is denied, and refuses a Redis that shows neither', async () => {
     const admin = await connect()
-    onTestFinished(async () => void (await admin.configSet(SYNCED)))
+    onTestFinished(() => sync(admin))
     const claimWithout = async (...denied: string[]) => {
       await admin.aclSetUser('managed', ['reset', 'on', '>word', '~*', '+@all', ...denied])
       const client = await connect({ username: 'managed', password: 'word' })
@@ -343,14 +383,14 @@ describe.skipIf(isMissing && process.env['CI'] === undefined)('a real server', (
       await configure(policy, '0')
       await claim()
     }
-    // The check is skipped for a client that may not run INFO.
+    // CONFIG shows the policy to a client that may not run INFO.
     await configure('allkeys-lru', '1gb')
     await client.sendCommand(['ACL', 'SETUSER', 'worker', 'on', '>word', '~*', '+@all', '-info'])
     const worker = createClient({ url, username: 'worker', password: 'word' })
     await worker.connect()
     onTestFinished(() => worker.destroy())
     const theirs = redisSnapshots(worker, { prefix: 'evicting/' })
-    expect((await theirs.claim('job', { nodeId: 'b', uid: '0000000000000002' })).fence).toBeGreaterThan(4)
+    await expect(theirs.claim('job', ownerOf('b'))).rejects.toThrow('allkeys-lru')
   })
 
   test.each(['-hkeys', '+hkeys'])('a user without HDEL saves and deletes changes (%s)', async (rule) => {

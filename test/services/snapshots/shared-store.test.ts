@@ -6,7 +6,13 @@ import { testCluster } from '../../support/test-cluster.js'
 import { BYTES, ownerOf } from './backends.js'
 import { makeObjects } from './objects.js'
 
-const nodeOf = (cluster: string) => withClaimant(ownerOf(cluster[0]!), { cluster, warn: () => {} })
+const nodeOf = (cluster: string) =>
+  withClaimant(ownerOf(cluster[0]!), {
+    cluster,
+    directory: { get: () => undefined, put: () => {} },
+    acceptsOlder: false,
+    warn: () => {},
+  })
 const REFUSED = { code: 'ERR_SKEIN_STORAGE', message: expect.stringContaining('formerCluster: "alpha"') }
 
 test("a cluster neither reads nor changes another's entities, unless it names that one", async () => {

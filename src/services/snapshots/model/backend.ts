@@ -3,8 +3,10 @@
  * enforces claims. Claims are ordered by fencing token, and then by the owner's uid, because two sides of a
  * partition can issue the same token. Rule numbers refer to docs/internals/rules.md.
  */
+
 import type { Uid } from '../../../base/address.js'
 import type { SnapshotOwner } from '../snapshot-store.js'
+import type { Claimant } from './claimant.js'
 
 export interface ClaimMeta {
   readonly fence: number
@@ -124,6 +126,8 @@ export interface SnapshotBackend {
    * `cluster` may replace the `stored` claim.
    */
   checkCluster?(unit: string, stored: ClaimMeta | undefined, cluster: string | undefined): void
+  /** For a store that can lose its data while the members keep theirs. Throws if it has lost this unit's record. */
+  checkLoss?(unit: string, record: UnitRecord, claimant: Claimant, isToClaim: boolean): Promise<void>
   /** The origins of the snapshots that continue from this one. */
   originsAfter?(meta: SnapshotMeta): readonly Origin[] | undefined
   /** The branch of a snapshot that is saved now, and continues from this one. */

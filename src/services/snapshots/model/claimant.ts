@@ -11,8 +11,12 @@ export const PROBE_PREFIX = 'skein:access:'
 
 export interface Claimant {
   readonly cluster: string
+  /** Where the cluster remembers the prefixes that it has used. */
+  readonly directory: { get(key: string): unknown; put(key: string, value: string): void }
+  /** The option `acceptOlderSnapshots`. */
+  readonly acceptsOlder: boolean
   /** Reports the first warning of each kind. */
-  warn(kind: 'unprefixedKeys' | 'twoStates' | 'replicaReads', text: string): void
+  warn(kind: 'unprefixedKeys' | 'twoStates' | 'replicaReads' | 'lostData', text: string): void
 }
 
 const CLAIMANTS = processWide('claimants', new WeakMap<SnapshotOwner, Claimant>())

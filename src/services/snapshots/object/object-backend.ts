@@ -20,9 +20,10 @@ import type {
   UnitRecord,
   Update,
 } from '../model/backend.js'
-import { PROBE_PREFIX } from '../model/claimant.js'
+import { type Claimant, PROBE_PREFIX } from '../model/claimant.js'
 import { compareClaims, forbids, newestFirst, obsoleteSnapshots } from '../model/order.js'
-import type { ObjectStore } from './object-store.js'
+import { type ObjectStore, refusalOf } from './object-store.js'
+import type { PrefixMarker } from './prefix-marker.js'
 import {
   decodeShared,
   encodeShared,
@@ -30,9 +31,6 @@ import {
   type SharedRecord,
   type StoredVersion,
 } from './stored-record.js'
-
-/** The names that clients give to an error if the response has no S3 error code. */
-const NO_ERROR_CODE = new Set<unknown>([undefined, 'Error', 'Unknown', 'UnknownError', 'Forbidden', '403'])
 
 /** Returns the new record, the claim that fences the caller, or undefined to write nothing. */
 type Edit = (record: SharedRecord) => SharedRecord | ClaimMeta | undefined
@@ -89,6 +87,7 @@ export class ObjectBackend implements SnapshotBackend {
     prefix: string,
     changes?: ChangeStore,
     private readonly formerCluster?: string,
+    private readonly marker?: PrefixMarker,
   ) {
     this.#changes = changes
     this.update = changes && ((unit, mark, update) => this.#update(unit, mark, update))
@@ -109,6 +108,11 @@ export class ObjectBackend implements SnapshotBackend {
       'ERR_SKEIN_STORAGE',
       `unit ${unit} in the snapshot store belongs to the cluster ${JSON.stringify(owning)}; its state was neither read nor changed. Give each cluster its own prefix. If you have renamed this cluster, pass formerCluster: ${JSON.stringify(owning)} to the store`,
     )
+  }
+
+  async checkLoss(unit: string, record: UnitRecord, claimant: Claimant, isToClaim: boolean): Promise<void> {
+    if (!unit.startsWith(PROBE_PREFIX))
+      await this.marker?.check(claimant, record.claim !== undefined, isToClaim)
   }
 
   async claim(unit: string, claim: ClaimMeta): Promise<ClaimMeta> {
@@ -356,17 +360,6 @@ function withVersion({ claim, snapshots }: SharedRecord, mark: StoredVersion): S
   return { claim, snapshots: all.filter((other) => !old.includes(other)) }
 }
 
-/**
- * Without s3:ListBucket, S3 answers `AccessDenied` for a missing object. A conditional create then shows
- * whether the object exists. Other 403 codes, such as `InvalidAccessKeyId`, never mean a missing object.
- */
-function refusalOf(error: unknown): { readonly refusal: unknown } {
-  const { $metadata, name } = (error ?? {}) as { $metadata?: { httpStatusCode?: unknown }; name?: unknown }
-  const isBare403 = $metadata?.httpStatusCode === 403 && NO_ERROR_CODE.has(name)
-  if (name === 'AccessDenied' || isBare403) return { refusal: error }
-  throw error
-}
-
 function accessDeniedError(key: string, cause: unknown): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
@@ -395,7 +388,7 @@ function recordGoneError(key: string): SkeinError {
   const what = `${key} is gone. It recorded the owner of its unit, so writes are refused`
   return new SkeinError(
     'ERR_SKEIN_STORAGE',
-    `${what}. ${NO_EVICTION}. Restore the object from a backup, or restart all nodes to start the unit without state`,
+    `${what}. ${NO_EVICTION}. Restore the object from a backup, or restart all nodes with acceptOlderSnapshots to start the unit without state`,
   )
 }
 

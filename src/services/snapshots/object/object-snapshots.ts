@@ -8,6 +8,7 @@ import { SNAPSHOT_LIMITS } from '../limits.js'
 import type { SnapshotStore } from '../snapshot-store.js'
 import { type ChangeStore, ObjectBackend } from './object-backend.js'
 import type { ObjectStore } from './object-store.js'
+import { PrefixMarker } from './prefix-marker.js'
 import { RequestTimer, withTimeouts } from './request-timeouts.js'
 
 export interface ObjectSnapshotsOptions extends SnapshotStoreOptions {
@@ -43,22 +44,25 @@ export function objectSnapshots(store: ObjectStore, options: ObjectSnapshotsOpti
   return sharedSnapshots(store, checkOptionNames(options))
 }
 
-/** `changesWith` is for a store that can also keep changes. */
+/** `changesWith` is for a store that can also keep changes. Several key spaces may share one `marker`. */
 export function sharedSnapshots(
   store: ObjectStore,
   options: ObjectSnapshotsOptions,
   changesWith?: (timer: RequestTimer) => ChangeStore,
+  marker?: PrefixMarker,
 ): SnapshotStore {
   const timer = new RequestTimer(timeoutOf(options))
   const { prefix = DEFAULT_PREFIX, formerCluster, onConflict = () => {} } = options
+  const objects = withTimeouts(store, timer)
   return new FencedStore(
     new ObjectBackend(
-      withTimeouts(store, timer),
+      objects,
       text(SNAPSHOT_LIMITS.prefixBytesMax)(prefix, 'prefix'),
       changesWith?.(timer),
       formerCluster === undefined
         ? undefined
         : text(SNAPSHOT_LIMITS.formerClusterBytesMax)(formerCluster, 'formerCluster'),
+      marker ?? new PrefixMarker(objects, prefix),
     ),
     onConflict,
   )

@@ -24,3 +24,17 @@ export interface PutCondition {
   readonly ifMatch?: string
   readonly ifNoneMatch?: '*'
 }
+
+/** The names that clients give to an error if the response has no S3 error code. */
+const NO_ERROR_CODE = new Set<unknown>([undefined, 'Error', 'Unknown', 'UnknownError', 'Forbidden', '403'])
+
+/**
+ * Without s3:ListBucket, S3 answers `AccessDenied` for a missing object. A conditional create then shows
+ * whether the object exists. Other 403 codes, such as `InvalidAccessKeyId`, never mean a missing object.
+ */
+export function refusalOf(error: unknown): { readonly refusal: unknown } {
+  const { $metadata, name } = (error ?? {}) as { $metadata?: { httpStatusCode?: unknown }; name?: unknown }
+  const isBare403 = $metadata?.httpStatusCode === 403 && NO_ERROR_CODE.has(name)
+  if (name === 'AccessDenied' || isBare403) return { refusal: error }
+  throw error
+}

@@ -19,6 +19,7 @@ import {
   timeoutOf,
 } from './object-snapshots.js'
 import type { ObjectStore } from './object-store.js'
+import { PrefixMarker } from './prefix-marker.js'
 import { keySpaceStore } from './redis-key-spaces.js'
 import { RequestTimer, timedRequest, withTimeouts } from './request-timeouts.js'
 import type { StoredVersion } from './stored-record.js'
@@ -59,15 +60,17 @@ export function redisSnapshots(
   options = checkOptionNames(options)
   const acceptsUnsynced = flag(options.acceptUnsyncedWrites ?? false, 'acceptUnsyncedWrites')
   const send = senderOf(client)
+  const [prefix, keyPrefix] = [options.prefix ?? DEFAULT_PREFIX, keyPrefixOf(client)]
+  // `ioredis` adds its prefix to raw commands, and `redis` does not.
+  const prefixed = isIoRedis(client) || keyPrefix.length === 0 ? send : withKeyPrefix(send, keyPrefix)
+  const objectsOf = (sender: Send) => withTimeouts(redisObjects(sender), new RequestTimer(timeoutOf(options)))
+  const marker = new PrefixMarker(objectsOf(prefixed), prefix, `${keyPrefix}`)
   const keySpace = (sender: Send) => ({
-    store: sharedSnapshots(redisObjects(sender), options, (timer) => redisChanges(sender, timer)),
-    objects: withTimeouts(redisObjects(sender), new RequestTimer(timeoutOf(options))),
+    store: sharedSnapshots(redisObjects(sender), options, (timer) => redisChanges(sender, timer), marker),
+    objects: objectsOf(sender),
   })
-  const [bare, keyPrefix] = [keySpace(send), keyPrefixOf(client)]
-  const store =
-    keyPrefix === undefined
-      ? bare.store
-      : keySpaceStore(bare, keySpace(withKeyPrefix(send, keyPrefix)), options.prefix ?? DEFAULT_PREFIX)
+  const bare = keySpace(send)
+  const store = prefixed === send ? bare.store : keySpaceStore(bare, keySpace(prefixed), prefix)
   return {
     claim: async (unit, owner, fence) => {
       if (readsFromReplicas(client))
@@ -168,11 +171,9 @@ function ioRedisSender(client: IoRedisClient): Send {
   return (_signal, command, ...args) => client.callBuffer(command.toLowerCase(), ...args)
 }
 
-/** The prefix that the sender must add. `ioredis` adds its own to raw commands, and `redis` does not. */
-function keyPrefixOf(client: Client): Buffer | undefined {
+function keyPrefixOf(client: Client): Buffer {
   const { _keyPrefix, options } = (client ?? {}) as Configured
-  const keyPrefix = _keyPrefix ?? options?.keyPrefix ?? ''
-  return isIoRedis(client) || keyPrefix.length === 0 ? undefined : Buffer.from(keyPrefix)
+  return Buffer.from(_keyPrefix ?? options?.keyPrefix ?? '')
 }
 
 /** For commands with exactly one key. */
@@ -192,20 +193,21 @@ function readsFromReplicas(client: Client): boolean {
 type Facts = ReadonlyMap<string, string | undefined>
 
 const SYNC_REMEDY =
-  'Set appendonly yes, appendfsync always and no-appendfsync-on-rewrite no, or accept the risk with acceptUnsyncedWrites: true'
+  'On the running server, use CONFIG SET for appendonly yes, appendfsync always and no-appendfsync-on-rewrite no. Change the configuration file only once INFO shows aof_rewrite_in_progress:0, or Redis restarts empty. Or accept the risk with acceptUnsyncedWrites: true'
 
 /** Managed servers and ACLs often deny CONFIG, and some deny INFO. The check uses what the other one shows. */
 async function checkServer(send: Send, timeoutMs: number, acceptsUnsynced: boolean): Promise<void> {
   // Safety: INFO comes last, so that a lost connection cannot pass for a denied CONFIG.
-  const [config, info] = await timedRequest('INFO', timeoutMs, (signal) =>
+  const [append, memory, info] = await timedRequest('INFO', timeoutMs, (signal) =>
     Promise.allSettled([
-      acceptsUnsynced ? [] : send(signal, 'CONFIG', 'GET', '*append*'),
+      send(signal, 'CONFIG', 'GET', '*append*'),
+      send(signal, 'CONFIG', 'GET', 'maxmemory*'),
       send(signal, 'INFO'),
     ]),
   )
   const facts: Facts = new Map([
     ...(info.status === 'fulfilled' ? infoFields(info.value) : []),
-    ...(config.status === 'fulfilled' ? settingsIn(config.value) : []),
+    ...[append, memory].flatMap((config) => (config.status === 'fulfilled' ? settingsIn(config.value) : [])),
   ])
   refuseEviction(facts)
   if (!acceptsUnsynced) refuseUnsynced(facts, info.status === 'rejected' ? info.reason : undefined)
@@ -213,7 +215,7 @@ async function checkServer(send: Send, timeoutMs: number, acceptsUnsynced: boole
 
 /** Safety: if Redis evicted a claim, an earlier owner could write again. */
 function refuseEviction(facts: Facts): void {
-  const policy = facts.get('maxmemory_policy')
+  const policy = facts.get('maxmemory-policy') ?? facts.get('maxmemory_policy')
   if (policy?.startsWith('allkeys-') !== true || facts.get('maxmemory') === '0') return
   throw refusal(
     `Redis evicts any key when its memory is full (maxmemory-policy ${policy}), and could lose the ownership of units`,
@@ -235,6 +237,15 @@ function refuseUnsynced(facts: Facts, infoError: unknown): void {
   if (appendOnly !== 'yes' && appendOnly !== '1') throw lossy('appendonly no')
   if (sync !== 'always') throw lossy(`appendfsync ${sync}`)
   if (facts.get('no-appendfsync-on-rewrite') === 'yes') throw lossy('no-appendfsync-on-rewrite yes')
+  // Redis reports `appendonly yes` at once, but has no valid file until the first rewrite has ended.
+  const rewrites = ['aof_rewrite_in_progress', 'aof_rewrite_scheduled'].some(
+    (name) => facts.get(name) === '1',
+  )
+  if (rewrites && facts.get('aof_base_size') === '0')
+    throw refusal(
+      'Redis may lose acknowledged saves until the first rewrite of its append-only file has ended',
+      'Wait for that, and do not restart Redis meanwhile',
+    )
 }
 
 function refusal(what: string, remedy: string, cause?: unknown): SkeinError {
