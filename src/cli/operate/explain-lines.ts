@@ -57,7 +57,20 @@ function workFacts({
   const pending = (authority?.pending ?? []).map(timedPendingText)
   return [
     ['waiting', waits === undefined ? [] : waitLines(waits, WAITS_LISTED_MAX)],
-    ['unit faults', faultLines(faults, WAITS_LISTED_MAX)],
+    [
+      'unit faults',
+      faultLines(
+        faults.filter(({ reason }) => reason !== 'session'),
+        WAITS_LISTED_MAX,
+      ),
+    ],
+    [
+      'sessions',
+      faultLines(
+        faults.filter(({ reason }) => reason === 'session'),
+        WAITS_LISTED_MAX,
+      ),
+    ],
     ['failing calls', faultLines(failingCalls, WAITS_LISTED_MAX)],
     ['authority', authority === undefined ? [] : [authority.why, ...pending]],
     ['bad disks', badDisks.map(({ forMs, why }) => `for ${durationText(forMs)}, ${why}`)],

@@ -1,4 +1,4 @@
-/** The faults of units that are running. */
+/** The faults of units that are running, and of sessions. */
 
 /** The entities, units or handlers of one name and message type that have the same fault on one node. */
 export interface UnitFault {
@@ -7,8 +7,9 @@ export interface UnitFault {
    * - `hang`: these handlers have run for 5 s or more. Later messages to them wait.
    * - `alarm`: the alarms of these entities have failed at every attempt for 5 s or more.
    * - `save`: the last save of these units or entities failed, or a periodic save has run for 5 s or more.
+   * - `session`: these messages have blocked their sessions for 5 s or more. `name` is their topic.
    */
-  readonly reason: 'load' | 'hang' | 'alarm' | 'save'
+  readonly reason: 'load' | 'hang' | 'alarm' | 'save' | 'session'
   /** The name of the sharded type, singleton or job. */
   readonly name: string
   readonly nodeId: string
@@ -16,7 +17,7 @@ export interface UnitFault {
   readonly messageType?: string | undefined
   /** How many have this fault. A node counts up to 10,000 failures for each reason. */
   readonly count: number
-  /** The ids of the first five entities. Empty for a singleton, a job or whole shards. */
+  /** The ids of the first five entities or messages. Empty for a singleton, a job or whole shards. */
   readonly ids: readonly string[]
   /** For how long the first has had the fault. */
   readonly forMs: number

@@ -7,6 +7,8 @@ export function unitFaultText(fault: Omit<UnitFault, 'why'>, detail = ''): strin
   const { reason, nodeId, messageType = '', count, forMs } = fault
   const subject = `${subjectText(fault)} on ${nodeId} ${count === 1 ? 'has' : 'have'}`
   const time = `${count === 1 ? '' : 'up to '}${durationText(forMs)}`
+  if (reason === 'session')
+    return `${subject} blocked later messages for ${time}: ${detail}. Repair the handler, or open the session with onUndelivered`
   if (reason === 'alarm')
     return `the ${count === 1 ? 'alarm' : 'alarms'} of ${subject} been failing for ${time}: ${detail}`
   if (reason !== 'hang') return `${subject} been unable to ${reason} for ${time}: ${detail}`
@@ -24,8 +26,10 @@ function subjectText({ reason, name, ids, count }: Omit<UnitFault, 'why'>): stri
   if (ids.length === 0 && reason === 'save' && count > 1)
     return `${count} shards of unit ${JSON.stringify(name)}`
   if (ids.length === 0) return `unit ${JSON.stringify(name)}`
-  const listed = ids.map((id) => JSON.stringify(id)).join(', ')
   const rest = count > ids.length ? ` and ${count - ids.length} more` : ''
+  if (reason === 'session')
+    return `the ${count === 1 ? 'message' : 'messages'} ${JSON.stringify(name)} (${ids.join(', ')}${rest})`
+  const listed = ids.map((id) => JSON.stringify(id)).join(', ')
   return `${count === 1 ? 'entity' : 'entities'} ${listed}${rest} of ${JSON.stringify(name)}`
 }
 

@@ -8,7 +8,10 @@ import type { Retry } from './session-retry.js'
 
 /** How a session repeats a message whose handler throws. */
 export interface RetryOptions {
-  /** The most calls for one message, including the first. It may be `Infinity`. Default: 15. */
+  /**
+   * The most calls for one message, including the first. It may be `Infinity`, and always is for a durable session
+   * without `onUndelivered`. Default: 15.
+   */
   readonly attempts?: number | undefined
   /** The delay before the first retry, up to an hour. It doubles with each further one. Default: 100. */
   readonly backoffMinMs?: number | undefined

@@ -34,7 +34,7 @@ export interface WaitReport {
 }
 
 const FAULT = json.object<LocalFault>({
-  reason: json.oneOf('load', 'hang', 'alarm', 'save'),
+  reason: json.oneOf('load', 'hang', 'alarm', 'save', 'session'),
   name: json.text,
   messageType: json.optional(json.text),
   count: json.count,

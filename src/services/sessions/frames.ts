@@ -23,6 +23,8 @@ export const FrameKind = { hello: 1, welcome: 2, batch: 3, ack: 4, unknown: 5, e
 const DURABLE = 1
 /** Flag of a batch: the ack slot is filled. */
 const WITH_ACK = 1
+/** Flag of a batch: see `BatchHead.mustKeep`. It excludes `WITH_ACK`, because 0.9.0 compares the whole byte. */
+const MUST_KEEP = 2
 
 const SESSION_AT = 2
 const EPOCH_AT = 10
@@ -64,6 +66,8 @@ export interface BatchHead {
   /** An empty batch asks for an ack. */
   readonly count: number
   readonly transmission: number
+  /** The sender cannot take messages back, so the receiver retries them without limit. */
+  readonly mustKeep?: boolean | undefined
 }
 
 export type Frame =
@@ -126,7 +130,7 @@ export function ackFrame(ack: Ack): Buffer {
 /** Writes the header in front of the entries, with an empty ack slot. */
 export function writeBatchHead(into: Buffer, at: number, head: BatchHead): void {
   into[at] = FrameKind.batch
-  into[at + 1] = 0
+  into[at + 1] = head.mustKeep ? MUST_KEEP : 0
   into.write(head.session, at + SESSION_AT, 'hex')
   into.writeUInt32LE(head.epoch, at + EPOCH_AT)
   let next = into.writeUIntLE(head.base, at + BODY_AT, SEQUENCE_BYTES)
@@ -134,6 +138,10 @@ export function writeBatchHead(into: Buffer, at: number, head: BatchHead): void 
   next = into.writeUInt32LE(head.count, next)
   next = into.writeUInt32LE(head.transmission, next)
   into.fill(0, next, next + SLOT_BYTES)
+}
+
+export function canCarryAck(frame: Buffer): boolean {
+  return frame[0] === FrameKind.batch && frame[1] !== MUST_KEEP
 }
 
 /** Piggybacks an ack on a batch. The slot has no room for ranges or refusals. */
@@ -201,6 +209,7 @@ function readBatch(bytes: Buffer, session: string, epoch: number): Frame | undef
     first,
     count,
     transmission: bytes.readUInt32LE(countAt + 4),
+    mustKeep: bytes[1] === MUST_KEEP || undefined,
     ack: bytes[1] === WITH_ACK ? readSlot(bytes) : undefined,
     bytes,
     at: BATCH_HEAD_BYTES,

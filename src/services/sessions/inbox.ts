@@ -169,6 +169,10 @@ export class Inbox implements ReceiverPorts {
     return this.ports.draining
   }
 
+  get blocked() {
+    return this.ports.blocked
+  }
+
   get handlerStarted() {
     return this.ports.handlerStarted
   }

@@ -39,6 +39,8 @@ export class Incoming {
   handled: number
   /** The size of the buffered batches. */
   heldBytes = 0
+  /** From the latest batch, because the sender may reopen the session with other options. */
+  mustKeep = false
   private lastTransmission = 0
   /** In-order batches that wait for the handlers. */
   private readonly queue: Held[] = []
@@ -112,6 +114,7 @@ export class Incoming {
    */
   take(batch: ArrivedBatch, nowMs: number): Delivery | undefined {
     if (batch.transmission > this.lastTransmission) this.lastTransmission = batch.transmission
+    this.mustKeep = batch.mustKeep === true
     this.base = Math.max(this.base, batch.base)
     const [, refusedTo] = this.refused
     if (refusedTo > 0 && batch.base > refusedTo) this.refused = NO_RANGE

@@ -23,12 +23,17 @@ export interface SessionRuntime {
   readonly messageBytesMax: number
   /** The option `rejoin`: the next incarnation resumes this node's sessions. */
   readonly rejoins: boolean
+  /** The node's list of faults, for `explain()`. */
+  readonly faults: {
+    failed(step: 'session', topic: string, message: string, cause: unknown): void
+    recovered(step: 'session', topic: string, message: string): void
+  }
 }
 
 /** Starts accepting sessions. Until one opens, the only cost is a registered handler. */
 export function sessionsOn(given: SessionRuntime): Sessions {
-  const { runtime, topicOf, storage, messageBytesMax, rejoins } = given
-  const sessions = new Sessions({ ...portsOf(runtime, topicOf), rejoins }, storage, messageBytesMax)
+  const { runtime, storage, messageBytesMax } = given
+  const sessions = new Sessions(portsOf(given), storage, messageBytesMax)
   const handler: Handler = (bytes, { from }) => sessions.onFrame(from, bytes)
   runtime.cluster.handle(SESSION_TOPIC, handler)
   runtime.shutdown.add('finishLocalWork', (signal) =>
@@ -69,13 +74,14 @@ function flush(sessions: Sessions, cluster: ServiceRuntime['cluster'], signal: A
   })
 }
 
-function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): Omit<SessionPorts, 'rejoins'> {
+function portsOf({ runtime, topicOf, rejoins, faults }: SessionRuntime): SessionPorts {
   const { cluster, clock, random, logger, publish } = runtime
   return {
     clock,
     random,
     logger,
     topicOf,
+    rejoins,
     chosenNodeId: () => {
       const { nodeId, address } = cluster.self
       return nodeId === formatAddress(address) || nodeId.startsWith(`${address.host}/`) ? undefined : nodeId
@@ -109,6 +115,10 @@ function portsOf(runtime: ServiceRuntime, topicOf: SessionRuntime['topicOf']): O
       }),
     draining: runtime.draining,
     handlerStarted: (topic) => runtime.shutdown.work.start(topic).finish,
+    blocked: (topic, message, cause) => {
+      faults.failed('session', topic, message, cause)
+      return () => faults.recovered('session', topic, message)
+    },
     handlerFailed: (topic, from, error) => publish({ type: 'handlerFailed', topic, from, error }),
     undelivered: (peer, reason, messages, isReturned) => {
       const deadLetter = (letter: DeadLetter) => {

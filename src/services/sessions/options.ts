@@ -30,7 +30,10 @@ export interface SessionOptions {
    * the oldest messages. Default: `refuse`.
    */
   readonly overflow?: 'refuse' | 'dropOldest' | undefined
-  /** Receives each message that the session gives up. Without it, `flushed()` rejects. */
+  /**
+   * Receives each message that the session gives up. Without it, `flushed()` rejects, and a durable session retries
+   * a valid message until it is handled, unless it expires or its handler has `retry: false`.
+   */
   readonly onUndelivered?: ((message: Undelivered) => void) | undefined
 }
 

@@ -15,6 +15,8 @@ export interface OutgoingSettings {
   readonly isDurable: boolean
   /** A later incarnation of this node may resume the session. */
   readonly outlivesSender: boolean
+  /** See `BatchHead`. */
+  readonly mustKeep?: boolean
   readonly onNewIncarnation: 'redirect' | 'fail'
   /** Undefined if messages never expire. */
   readonly ageMsMax: number | undefined
@@ -282,7 +284,7 @@ export class Outgoing {
 
   /** Without `batch`, sends an empty one that reports `base` and asks for an ack. */
   private sendBatch(batch: Batch | undefined): void {
-    const { session } = this.settings
+    const { session, mustKeep } = this.settings
     this.lastTransmission += 1
     const head = {
       session,
@@ -291,6 +293,7 @@ export class Outgoing {
       first: batch?.first ?? this.outbox.next,
       count: batch?.count ?? 0,
       transmission: this.lastTransmission,
+      mustKeep,
     }
     if (batch === undefined) {
       const frame = Buffer.allocUnsafe(BATCH_HEAD_BYTES)

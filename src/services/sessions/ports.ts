@@ -39,6 +39,8 @@ export interface SessionPorts {
   readonly handlerStarted?: ((topic: string) => () => void) | undefined
   /** The signal for `context.draining`. */
   readonly draining?: (() => AbortSignal) | undefined
+  /** Reports why a message blocks its session, at least every 5 s. The returned function ends the report. */
+  readonly blocked?: ((topic: string, message: string, cause: unknown) => () => void) | undefined
   handlerFailed(topic: string, from: Sender, error: unknown): void
   /** `isReturned`: the application gets the messages back. */
   undelivered(to: Sender, loss: SessionLoss, messages: readonly Undelivered[], isReturned: boolean): void

@@ -45,6 +45,7 @@ export interface ReceiverPorts
     | 'handlerFailed'
     | 'handlerStarted'
     | 'draining'
+    | 'blocked'
   > {
   readonly resumeAfter: ResumeAfter | undefined
   readonly counters: { sessionMessagesIn: number }
@@ -56,6 +57,7 @@ export interface ReceiverPorts
 /** `resumeAfter` has not answered yet. */
 const POSITION_UNKNOWN = -1
 const UNHANDLED: HandledTopic = { handler: undefined }
+const NO_HANDLER = 'no handler accepts it'
 
 class SessionContext implements MessageContext {
   #place: SessionPlace | undefined
@@ -114,8 +116,15 @@ export class SessionReceiver {
   awaitsSender = false
   /** Set while the current message is being retried. */
   private retry:
-    | { readonly context: SessionContext; readonly attempts: number; readonly atMs: number }
+    | {
+        readonly context: SessionContext
+        readonly attempts: number
+        readonly atMs: number
+        readonly cause: unknown
+      }
     | undefined
+  /** The message that is reported as blocking the session. */
+  private blocker: { readonly sequence: number; readonly release: (() => void) | undefined } | undefined
   private delivery: Delivery | undefined
   private readonly reader = new EntryReader(Buffer.alloc(0), 0)
   private views = new ViewMaker()
@@ -135,7 +144,7 @@ export class SessionReceiver {
   private waitsSinceMs: number | undefined
   /** The result of `resumeAfter`. Messages up to this one are skipped. */
   private after = POSITION_UNKNOWN
-  /** Topics whose wait for a handler has timed out. Further messages are rejected at once. */
+  /** Topics whose wait for a handler has timed out. Further messages are rejected at once, if they may be. */
   private readonly unhandled = new Set<string>()
   private readonly turns: Turns | undefined
 
@@ -175,6 +184,7 @@ export class SessionReceiver {
   resume(): void {
     if (this.isBusy || this.delivery === undefined) return
     this.deliver()
+    this.releasePastBlocker()
     this.ports.moved(this)
   }
 
@@ -203,11 +213,11 @@ export class SessionReceiver {
     if (this.isDeclined) return this.rejectCurrent()
     if (this.awaitsSender && this.isWithdrawn) return this.abandonRetry()
     if (this.awaitsSender && !this.isConfirmed()) return this.awaitSender()
-    if (this.retry !== undefined) {
+    if (this.retry !== undefined || this.waitsSinceMs !== undefined) {
       // The sender has given the message up, or has moved it to another receiver.
       if (this.isWithdrawn || this.incoming.isDropped(this.sequence)) return this.abandonRetry()
-      const waitMs = this.retry.atMs - this.ports.clock.nowMs()
-      if (waitMs > 0) return this.pause(waitMs)
+      const waitMs = (this.retry?.atMs ?? 0) - this.ports.clock.nowMs()
+      if (waitMs > 0) return this.block(this.retry?.cause, Math.min(waitMs, SESSION_LIMITS.resendMaxMs))
     }
     if (!this.isPending) {
       reader.next()
@@ -272,16 +282,17 @@ export class SessionReceiver {
     const { topic, from } = context
     const nowMs = ports.clock.nowMs()
     const isNotTaken = error instanceof RequestDeclined
-    const policy = takeRetry(context.session) ?? (isNotTaken ? false : FLOW_LIMITS.retry)
+    const policy =
+      takeRetry(context.session) ?? (isNotTaken && !incoming.mustKeep ? false : FLOW_LIMITS.retry)
     this.isPending = true
     if ((isNotTaken && policy === false) || refusedIssues(error) !== undefined) this.isDeclined = true
     else if (policy === false) {
       this.isPending = false
       incoming.fail(this.sequence, nowMs)
       this.awaitsSender = !incoming.hasRoomForFailure
-    } else if (attempts < policy.attempts) {
+    } else if (attempts < policy.attempts || incoming.mustKeep) {
       const atMs = nowMs + backoffMs(policy.backoffMinMs, policy.backoffMaxMs, attempts - 1)
-      this.retry = { context, attempts, atMs }
+      this.retry = { context, attempts, atMs, cause: isNotTaken ? NO_HANDLER : error }
       incoming.progress(this.sequence - 1, nowMs)
     } else {
       this.isDeclined = true
@@ -331,10 +342,26 @@ export class SessionReceiver {
   /** Returns false if the whole session is over. */
   private abandonRetry(): boolean {
     this.retry = undefined
+    this.waitsSinceMs = undefined
     this.isPending = false
     // Safety: if this node committed a later message, the session's next receiver would skip this one.
     if (this.isWithdrawn) this.delivery = undefined
     return !this.isWithdrawn
+  }
+
+  /** Pauses, and reports the current message as the cause. */
+  private block(cause: unknown, delayMs: number): false {
+    const { sequence, incoming, from } = this
+    this.releasePastBlocker()
+    const message = `number ${sequence} of session ${incoming.session} from ${from.nodeId}`
+    this.blocker = { sequence, release: this.ports.blocked?.(this.topicName, message, cause) }
+    return this.pause(delayMs)
+  }
+
+  private releasePastBlocker(): void {
+    if (this.blocker === undefined || (this.blocker.sequence === this.sequence && !this.isIdle)) return
+    this.blocker.release?.()
+    this.blocker = undefined
   }
 
   private pause(delayMs: number): false {
@@ -365,20 +392,30 @@ export class SessionReceiver {
     })
   }
 
-  /** Rejects a message that has had no handler for `handlerWaitMs`. Returns false while it still waits. */
+  /** Rejects a message that has had no handler for `handlerWaitMs`, if it may. Returns false while it still waits. */
   private awaitHandlerOrReject(): boolean {
-    const nowMs = this.ports.clock.nowMs()
+    const { incoming, ports, unhandled } = this
+    const nowMs = ports.clock.nowMs()
+    if (this.waitsSinceMs === undefined) incoming.progress(this.sequence - 1, nowMs)
     this.waitsSinceMs ??= nowMs
     const { from, to, topic } = this.reader
-    const isLate = nowMs >= this.waitsSinceMs + SESSION_LIMITS.handlerWaitMs || this.unhandled.has(topic)
-    if (!isLate) return this.pause(SESSION_LIMITS.retryMs)
+    if (!unhandled.has(topic)) {
+      if (nowMs < this.waitsSinceMs + SESSION_LIMITS.handlerWaitMs)
+        return this.block(NO_HANDLER, SESSION_LIMITS.retryMs)
+      if (unhandled.size >= SESSION_LIMITS.unhandledTopicsMax) unhandled.clear()
+      unhandled.add(topic)
+      if (incoming.mustKeep)
+        needsAction(ports.logger, 'SKEIN_SESSION_BLOCKED', topic).warn(
+          { session: incoming.session, from: this.from },
+          `a durable session from ${this.from.nodeId} waits, because this node has no handler for ${JSON.stringify(topic)}. Register one, or open the session with onUndelivered`,
+        )
+    }
+    if (incoming.mustKeep) return this.block(NO_HANDLER, SESSION_LIMITS.retryMs)
     if (!this.refuse()) return this.awaitSender()
     this.waitsSinceMs = undefined
     this.isPending = false
     this.retry = undefined
-    if (this.unhandled.size >= SESSION_LIMITS.unhandledTopicsMax) this.unhandled.clear()
-    this.unhandled.add(topic)
-    this.ports.notHandled(this.from, topic, to - from)
+    ports.notHandled(this.from, topic, to - from)
     return true
   }
 
@@ -429,7 +466,7 @@ export class SessionReceiver {
 
   private positionFailed(error: unknown): void {
     this.ports.handlerFailed(this.reader.topic, this.from, error)
-    this.ports.retry(this, SESSION_LIMITS.resendMaxMs)
+    this.block(error, SESSION_LIMITS.resendMaxMs)
   }
 
   /** Copies the unhandled rest of a borrowed batch, including a running message, which may need a retry. */

@@ -141,7 +141,8 @@ export class ReliableSession implements Session, StoreOwner {
     this.highWaterMessages = messagesMax / 2
     const isDurable = durable !== undefined
     const outlivesSender = isDurable || owner.rejoins
-    const settings = { session: id, isDurable, outlivesSender, onNewIncarnation, ageMsMax, boundTo }
+    const mustKeep = isDurable && options.onUndelivered === undefined
+    const settings = { session: id, isDurable, outlivesSender, mustKeep, onNewIncarnation, ageMsMax, boundTo }
     this.machine = new Outgoing(settings, outbox)
   }
 

@@ -12,7 +12,7 @@ import type { Sender } from '../../messaging/messaging.js'
 import { requestingTurn } from '../../messaging/turns/running-turn.js'
 import type { Storage } from '../storage/storage.js'
 import { ENTRY_OVERHEAD_BYTES_MAX } from './entries.js'
-import { type Ack, addAck, BATCH_HEAD_BYTES, FrameKind, readFrame } from './frames.js'
+import { type Ack, addAck, BATCH_HEAD_BYTES, canCarryAck, readFrame } from './frames.js'
 import { Inbox } from './inbox.js'
 import { SESSION_LIMITS } from './limits.js'
 import { type ResolvedSessionOptions, resolveSessionOptions, type SessionOptions } from './options.js'
@@ -142,7 +142,7 @@ export class Sessions implements SessionOwner, MembershipListener {
 
   send(to: Uid, frame: Buffer): void {
     this.counters.sessionFramesOut += 1
-    if (frame[0] === FrameKind.batch) {
+    if (canCarryAck(frame)) {
       const ack = this.inbox.takeAckFor(to)
       if (ack !== undefined) addAck(frame, ack)
     }

@@ -68,28 +68,25 @@ describe('without onUndelivered', () => {
     )
   const LOST = 'ERR_SKEIN_UNDELIVERED'
 
-  async function failing(durable?: string) {
-    const { test, a, b } = await trio({ dataDir: 'data' })
+  async function failing() {
+    const { test, a, b } = await trio()
     b.handle(job, (id) => (id < 0 ? Promise.reject(new Error('negative')) : undefined))
-    return { test, session: await a.session(b.self, { durable }) }
+    return { test, session: await a.session(b.self) }
   }
 
-  it.each([undefined, 'jobs'])(
-    'each flushed() that awaits a lost message rejects (durable: %s)',
-    async (name) => {
-      const { test, session } = await failing(name)
-      const waits = [1, -1, 2].map((id) => {
-        session.send(job, id)
-        return outcome(session.flushed())
-      })
-      expect(await test.advanceUntil(Promise.all(waits), { timeoutMs: 60_000 })).toEqual([
-        'resolved',
-        LOST,
-        LOST,
-      ])
-      expect(await outcome(session.flushed())).toBe('resolved')
-    },
-  )
+  it('each flushed() that awaits a lost message rejects', async () => {
+    const { test, session } = await failing()
+    const waits = [1, -1, 2].map((id) => {
+      session.send(job, id)
+      return outcome(session.flushed())
+    })
+    expect(await test.advanceUntil(Promise.all(waits), { timeoutMs: 60_000 })).toEqual([
+      'resolved',
+      LOST,
+      LOST,
+    ])
+    expect(await outcome(session.flushed())).toBe('resolved')
+  })
 
   it('the next flushed() reports an earlier loss, once', async () => {
     const { test, session } = await failing()

@@ -6,6 +6,7 @@ import { withRetry } from '../../../src/messaging/flow/session-retry.js'
 import { helloFrame, readFrame, welcomeFrame } from '../../../src/services/sessions/frames.js'
 import { sessionsOn } from '../../../src/services/sessions/live-sessions.js'
 import { SESSION_TOPIC } from '../../../src/services/sessions/ports.js'
+import { FaultTracker } from '../../../src/services/units/operator/fault-tracker.js'
 import { uidOf } from '../../support/members.js'
 import { memberOf, stagedNode, throwing } from '../directory/staged-node.js'
 import { batchOf, SESSION } from './lone-node.js'
@@ -20,6 +21,7 @@ function staged(storage?: MemoryStorage) {
     storage,
     messageBytesMax: 100_000,
     rejoins: true,
+    faults: new FaultTracker(runtime.clock),
   })
   const takeSent = () =>
     cluster.send.mock.calls.splice(0).map(([{ uid }, , frame]) => ({ uid, ...readFrame(Buffer.from(frame)) }))

@@ -1,4 +1,7 @@
-/** Tracks a node's hung handlers, and its failing starts, alarms and saves. A synchronous handler costs nothing. */
+/**
+ * Tracks a node's hung handlers, blocked sessions, and failing starts, alarms and saves. A synchronous handler costs
+ * nothing.
+ */
 
 import { inCleanContext } from '../../../base/platform/async-context.js'
 import { LinkedList } from '../../../base/platform/linked-list.js'
@@ -18,7 +21,7 @@ export type LocalFault = Pick<UnitFault, 'reason' | 'name' | 'messageType' | 'co
 /** A message, the hook that runs instead of a handler, or a periodic write. */
 export type Activity = Uint8Array | '(start)' | '(alarm)' | '(save)'
 
-const STEPS = ['save', 'load', 'alarm'] as const
+const STEPS = ['save', 'load', 'alarm', 'session'] as const
 type Step = (typeof STEPS)[number]
 
 const UNFINISHED_WRITE =
@@ -59,6 +62,7 @@ export class FaultTracker {
     save: new Map(),
     load: new Map(),
     alarm: new Map(),
+    session: new Map(),
   }
   #timer: { cancel(): void } | undefined
 
@@ -75,7 +79,7 @@ export class FaultTracker {
     return result
   }
 
-  /** Without `entity`, the step of the whole unit has failed. */
+  /** Without `entity`, the step of the whole unit has failed. A session passes a topic and a message. */
   failed(step: Step, unit: string, entity: string | undefined, error: unknown): void {
     const [failures, path, nowMs] = [this.#failures[step], pathOf({ unit, entity }), this.clock.nowMs()]
     if (!failures.has(path) && failures.size >= LIMITS.failuresMax) return
@@ -84,7 +88,7 @@ export class FaultTracker {
     // Only a message retries a start. An invalid state stays invalid, even if no further message proves it.
     const expires = step === 'load' && !isCode(error, 'ERR_SKEIN_INVALID_STATE')
     const untilMs = expires ? nowMs + LIMITS.failedStartMs : Number.POSITIVE_INFINITY
-    const isListed = step !== 'alarm' || nowMs - sinceMs >= LIMITS.alarmFailingMs
+    const isListed = step === 'save' || step === 'load' || nowMs - sinceMs >= LIMITS.retriesFailingMs
     failures.set(path, { unit, entity, sinceMs, detail, untilMs, isListed })
     if (isListed) this.onFault?.()
   }

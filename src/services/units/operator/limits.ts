@@ -2,9 +2,9 @@
 export const OPERATOR_LIMITS = {
   /** A handler or periodic write that has run for this long is reported. */
   hangMs: 5000,
-  /** An alarm is reported if it fails again this long after its first failure. */
-  alarmFailingMs: 5000,
-  /** A node remembers this many failed starts, and as many alarms and saves. */
+  /** An alarm or a session's message is reported if it fails again this long after its first failure. */
+  retriesFailingMs: 5000,
+  /** A node remembers this many failed starts, and as many alarms, saves and sessions. */
   failuresMax: 10_000,
   /** How long it remembers a failed start whose cause may have passed. */
   failedStartMs: 300_000,

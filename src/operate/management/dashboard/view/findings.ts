@@ -74,6 +74,7 @@ function ofWork({ authority, waits, faults = [], badDisks = [] }: ClusterExplana
     ...entries('alarm', 'Cannot save', linesOf('save')),
     ...entries('alarm', 'Cannot load', linesOf('load')),
     ...entries('alarm', 'Failing alarm', linesOf('alarm')),
+    ...entries('alarm', 'Blocked session', linesOf('session')),
     ...entries('warning', 'Hung handler', linesOf('hang')),
     ...entries(lines.length > 0 ? 'alarm' : 'warning', 'Authority', pending),
     ...entries(

@@ -180,6 +180,7 @@ const FAULT_HEADINGS = [
   ['save', 'alarm', 'Failing saves'],
   ['load', 'alarm', 'Entities cannot load'],
   ['alarm', 'alarm', 'Failing alarms'],
+  ['session', 'alarm', 'Blocked sessions'],
   ['hang', 'warning', 'Hung handlers'],
 ] as const
 
