@@ -120,7 +120,7 @@ test.each([
   expect(run.test.nowMs - sinceMs).toBeLessThan(25_000)
 })
 
-test('the oldest member stalls again and again, loses its role once, and delays no failover', async () => {
+test('the oldest member stalls again and again, keeps its role, and delays no failover', async () => {
   await using run = await deploy(5, DISKS)
   const [a, b, , , e] = run.test.nodes
   await run.lock(e)
@@ -133,7 +133,7 @@ test('the oldest member stalls again and again, loses its role once, and delays 
     await run.test.advance(5000)
     run.test.network.unblockLoop(a.self.address)
     await run.test.advance(5000)
-    expect(factsOf(a)?.coordinator).toBe(b.self.uid)
+    expect(factsOf(b)?.coordinator).toBe(a.self.uid)
     terms.add(factsOf(a)?.term)
   }
   expect([isGranted, terms.size, run.expired]).toEqual([true, 1, []])

@@ -142,3 +142,12 @@ test('after all members were replaced, the former witnesses delay no failover', 
   test.crash(victim)
   await test.advanceUntil(taker.lock('report'), { timeoutMs: FAST_MS })
 })
+
+test('leavers stay until they have reported a member that fell silent just before', async () => {
+  await using run = await holding(5)
+  const [first, , third, fourth, victim] = run.nodes as [Cluster, Cluster, Cluster, Cluster, Cluster]
+  run.test.cut(victim)
+  const leaving = Promise.all([third.leave(), fourth.leave()])
+  expect(await run.takeOverMs(first, [victim])).toBeLessThan(FAST_MS)
+  await run.test.advanceUntil(leaving)
+})

@@ -13,7 +13,7 @@ import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
 import { type AuthorityRecord, allVoters, compareRecords, holdersOf, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
 import { expiryMs, pingAfterMs, pingIntervalMs, renewalMs } from './timing.js'
-import { witnessedAtMs } from './witnesses.js'
+import { isNeededWitness, witnessedAtMs } from './witnesses.js'
 
 export class Follower {
   readonly lease: HeldLease
@@ -27,7 +27,9 @@ export class Follower {
   follows: Uid | undefined
   /** The coordinator should hear this member's status. */
   hasNews = true
-  /** No quorum needs the vote of this member any more. */
+  /** The machine sets it before any other input. */
+  view!: View
+  /** No quorum needs the vote or the echoes of this member any more. */
   isDismissed = false
   /** This leaver gives up its vote as soon as the quorum is at risk (V2). */
   mayRetire = false
@@ -40,7 +42,6 @@ export class Follower {
   #firstCallAtMs = Number.POSITIVE_INFINITY
   /** What the pings were last planned for. */
   #pinged: readonly unknown[] = []
-  #self: Uid | undefined
   /** Calls whose answers wait for the disk (A2). */
   #unansweredCalls: {
     readonly from: Uid
@@ -54,7 +55,9 @@ export class Follower {
     private readonly acceptor: Acceptor,
     private readonly emit: Emit,
   ) {
-    this.lease = new HeldLease(emit, (list, beforeMs) => witnessedAtMs(settings, list, this.#self, beforeMs))
+    this.lease = new HeldLease(emit, (list, beforeMs) =>
+      witnessedAtMs(settings, list, this.view.self.uid, beforeMs),
+    )
   }
 
   follow(coordinator: Uid | undefined): void {
@@ -128,10 +131,10 @@ export class Follower {
   }
 
   /** W2: pings begin when a renewal is overdue, so each grant postpones them. To be called in each step. */
-  planPings({ self, members }: View): void {
+  planPings(): void {
+    const { self, members } = this.view
     const [{ record }, { grant, isReleased }] = [this.acceptor, this.lease]
     const basis = [record?.witnesses, grant, isReleased, members]
-    this.#self = self.uid
     if (this.settings.echoes === undefined || record === undefined || !Number.isFinite(this.#firstCallAtMs))
       return
     if (basis.every((part, at) => part === this.#pinged[at])) return
@@ -180,7 +183,9 @@ export class Follower {
     this.wait = undefined
     this.#isForced = false
     this.#hasSeenCommit = true
-    if (lease.isReleased) this.isDismissed ||= call.isShutDown || !this.isListed
+    const isNeeded = () =>
+      this.isListed || isNeededWitness(this.settings.rule, this.acceptor.record!, this.view)
+    if (lease.isReleased) this.isDismissed ||= call.isShutDown || !isNeeded()
   }
 
   #statusFor({ round }: Call, includesRecord: boolean, nowMs: number, quietMs: number): Status {
@@ -221,10 +226,10 @@ export class Follower {
     const entries = record?.witnesses?.flatMap(({ members }) => members.filter(({ id }) => id === votes.id))
     if (record?.revocations === undefined || !entries?.length) return undefined
     // Safety: an earlier incarnation of this voter may have echoed until this one began.
-    const isSuccessor = entries.some(({ uid }) => uid !== this.#self)
+    const isSuccessor = entries.some(({ uid }) => uid !== this.view.self.uid)
     if (isSuccessor && nowMs < this.#firstCallAtMs + expiryMs(ECHO_MS)) return undefined
     // Safety: a witness counts itself without an echo.
-    const revoked = record.revocations.flatMap(({ uid }) => (uid === this.#self ? [] : uid))
+    const revoked = record.revocations.flatMap(({ uid }) => (uid === this.view.self.uid ? [] : uid))
     const echoes = this.settings.echoes?.read(revoked) ?? []
     return echoes.flatMap(({ answeredMs }, at) => (answeredMs >= expiryMs(ECHO_MS) ? revoked[at]! : []))
   }

@@ -212,7 +212,7 @@ export class AuthorityMachine {
       this.#role = undefined
       this.#peers.reset()
     }
-    this.#view = view
+    this.#view = this.follower.view = view
     this.#peers.setMembers(view.members)
     for (const uid of this.#mismatched) {
       if (this.#peers.has(uid)) continue
@@ -283,7 +283,7 @@ export class AuthorityMachine {
     context.wakeAt(this.#choice.nextTurnAtMs(context.nowMs))
     if (follower.mayRetire && context.isQuorumAtRisk) follower.retire()
     this.#acceptor.flush()
-    follower.planPings(this.#view)
+    follower.planPings()
     follower.answer(nowMs, context.nowMs)
     // Speed: this node has answered its own call, so another step follows at once.
     if (this.#inputs.length > 0) return

@@ -3,21 +3,15 @@
  * reports let the coordinator drop a holder (W4). Rule numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../../base/address.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
 import type { Member } from '../../../membership/model/model.js'
 import { machineOf } from '../../../membership/model/site.js'
 import type { Context } from './context.js'
 import type { LeaseGrants } from './lease-grants.js'
-import type { AuthoritySettings } from './machine-io.js'
+import type { AuthoritySettings, View } from './machine-io.js'
 import { type AnsweredPeer, idsOf, lacksEchoes } from './peers.js'
 import { isQuorumOfSet, MAJORITY, type QuorumRule } from './quorum.js'
-import {
-  type AuthorityRecord,
-  holderUidsOf,
-  ISOLATING_RULES,
-  leaseLimitMs,
-  type Voter,
-  type Witnesses,
-} from './record.js'
+import { type AuthorityRecord, holderUidsOf, ISOLATING_RULES, type Voter, type Witnesses } from './record.js'
 import { expiryMs } from './timing.js'
 
 const WITNESSES_MAX = 9
@@ -44,6 +38,19 @@ export function witnessedAtMs(
   })
   const idsSince = (atMs: number) => new Set(members.flatMap(({ id }, at) => (times[at]! >= atMs ? id : [])))
   return Math.max(...times.filter((atMs) => areQuorum(rule, witnesses, idsSince(atMs))))
+}
+
+/** W5: this leaver is in a list whose other members are no quorum without the leavers. Leases may rest on it. */
+export function isNeededWitness(rule: QuorumRule, { witnesses = [] }: AuthorityRecord, view: View): boolean {
+  const stays = ({ uid }: Voter) => {
+    const member = memberByUid(view.members, uid)
+    return member?.status === 'up' && member.reachability !== 'unreachable'
+  }
+  return witnesses.some(
+    (list) =>
+      list.members.some(({ uid }) => uid === view.self.uid) &&
+      !areQuorum(rule, list, new Set(list.members.filter(stays).map(({ id }) => id))),
+  )
 }
 
 /** The coordinator's part, for one term. */
@@ -92,14 +99,14 @@ export class WitnessKeeper {
   }
 
   /** W5: removes the older lists of a committed record once no lease can rest on them. */
-  withoutOlder({ peers, nowMs }: Context, record: AuthorityRecord, grants: LeaseGrants): AuthorityRecord {
+  withoutOlder(context: Context, record: AuthorityRecord, grants: LeaseGrants): AuthorityRecord {
     const { witnesses = [] } = record
     if (witnesses.length < 2) return record
     const newest = witnesses.at(-1)!
     const hasMovedOn = (uid: Uid): boolean => {
-      const peer = peers.get(uid)
+      const peer = context.peers.get(uid)
       if (peer !== undefined && (peer.status?.witnesses === newest.id || lacksEchoes(peer))) return true
-      return nowMs >= grants.requestedByMs(uid) + expiryMs(leaseLimitMs(record))
+      return context.nowMs >= this.endsAtMs(context, record, grants, uid)
     }
     return [...holderUidsOf(record)].every(hasMovedOn) ? { ...record, witnesses: [newest] } : record
   }
