@@ -116,33 +116,21 @@ export class OmittedFields {
     const isNew = isReplaced && (isInNew || (isPlainObject(after) && !isEqual(before, after)))
     const [earlier, items, liveItems] = [itemsOf(before), itemsOf(after), itemsOf(live)]
     if (earlier !== undefined)
-      return this.#match(earlier, items ?? [], liveItems, parts, path).flatMap((from, index) => {
+      return this.#match(earlier, items ?? [], liveItems, omission, path).flatMap((from, index) => {
         const [part, at] = [parts.get(from), [...path, `${index}`]]
         return part ? this.#additions(part, earlier[from!], items![index], liveItems?.[index], at, isNew) : []
       })
     const own = isPlainObject(after) ? fields.filter(([key]) => childOf(after, key) === undefined) : []
     if (isNew && own.length > 0) throw this.#replaced(path, omission)
-    const below = [...parts].flatMap(([key, part]) =>
-      this.#additions(
-        part,
-        childOf(before, key),
-        childOf(after, key),
-        childOf(live, key),
-        [...path, String(key)],
-        isNew,
-      ),
-    )
+    const below = [...parts].flatMap(([key, part]) => {
+      const [was, is, child] = [before, after, live].map((holder) => childOf(holder, key))
+      return this.#additions(part, was, is, child, [...path, String(key)], isNew)
+    })
     return [...below, ...own.map((field): Addition => [after as Fields, ...field])]
   }
 
   /** The earlier index of each item, or undefined for a new one. */
-  #match(
-    earlier: unknown[],
-    items: unknown[],
-    live: unknown[] | undefined,
-    parts: Omission['parts'],
-    path: Path,
-  ) {
+  #match(earlier: unknown[], items: unknown[], live: unknown[] | undefined, { parts }: Omission, path: Path) {
     const unmatched = new Map(earlier.map((item, index) => [index, textOf(item)]))
     const origins = items.map((_, at) => {
       const origin = this.#origins.get(live?.[at] as object)
@@ -180,15 +168,8 @@ export class OmittedFields {
 function* addUnconverted(additions: readonly Addition[], load: () => unknown): Steps<void> {
   if (yield* addIfIgnored(additions, load)) return
   const names = [...new Set(additions.map(([, key]) => key))].slice(0, SEPARATE_NAMES_MAX)
-  for (const name of names)
-    yield* addIfIgnored(
-      additions.filter(([, key]) => key === name),
-      load,
-    )
-  yield* addIfIgnored(
-    additions.filter(([, key]) => !names.includes(key)),
-    load,
-  )
+  const groupOf = (index: number) => additions.filter(([, key]) => names.indexOf(key) === index)
+  for (const index of [...names.keys(), -1]) yield* addIfIgnored(groupOf(index), load)
 }
 
 /** Adds the fields if the content loads the same with them. */

@@ -11,6 +11,7 @@ import {
   DeclaredFields,
   type FieldChanges,
   fieldAt,
+  type Gap,
   lacks,
   objectPathsIn,
   splitDigests,
@@ -153,13 +154,10 @@ export class StateType {
     const declared = this.#keepsMetadata ? changes.digests : undefined
     // A read must not raise the version.
     if (isOlder) return { value, declared, omitted }
-    const doubtful = gaps.filter(
-      (gap) => gap.mayBeRenamed || (gap.kind === 'unknown' && lacks(value, gap.path)),
-    )
-    this.#warnOfMissing(owner, [
-      ...doubtful.map(({ path }) => path),
-      ...(omitted ? defaults.slice(0, 1) : []),
-    ])
+    const isDoubtful = (gap: Gap) => gap.mayBeRenamed || (gap.kind === 'unknown' && lacks(value, gap.path))
+    const doubtful = gaps.filter(isDoubtful).map(({ path }) => path)
+    // A default beside an omitted field may be its new name.
+    this.#warnOfMissing(owner, omitted ? [...doubtful, ...defaults.slice(0, 1)] : doubtful)
     const isFilledIn = gaps.some(({ path }) => !lacks(value, path))
     const isVolatile = defaults.length > 0 || (isFilledIn && this.isComputed)
     return { value, declared, omitted, isVolatile, isFilledIn }
@@ -191,9 +189,8 @@ export class StateType {
       initial instanceof StateFunction
         ? isTrackable && (await initial.callAgain(id, owner, record.declared))
         : initial
-    if (!fields) return { gaps: [], retired: [], digests: record.declared }
-    if (fields.digests === record.declared && stored === original)
-      return { gaps: [], retired: [], digests: fields.digests }
+    if (!fields || (fields.digests === record.declared && stored === original))
+      return { gaps: [], retired: [], digests: record.declared }
     return fields.compare(stored, original, record, record.version < this.version)
   }
 

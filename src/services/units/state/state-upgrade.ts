@@ -1,6 +1,6 @@
 /** Fits one stored state to the current declaration: it adds the fields that a release has added. */
 import type { Refuse } from '../../../messaging/codecs/shape.js'
-import { type FieldChanges, fieldAt, lacks } from './declared-fields.js'
+import { type FieldChanges, fieldAt, type Gap, lacks } from './declared-fields.js'
 import { type Path, withPart } from './differences.js'
 import { claimInstances } from './shared-objects.js'
 import { invalidState, refusal, type StateFormat } from './state-format.js'
@@ -43,16 +43,17 @@ export class StateUpgrade {
         return this.#refuse(issues, cause)
       })
     } catch (error) {
-      const gaps = this.changes.gaps.filter(({ path }) => lacks(this.input, path))
-      const open = gaps.filter(({ kind }) => kind !== 'replacing')
+      const open = [...this.#lackingIn(this.input, 'added'), ...this.#lackingIn(this.input, 'unknown')]
       const required = open.filter(({ path }) => named.some((one) => startsWith(one, path)))
-      const next = [required, open.filter(({ kind }) => kind === 'added'), open].find(
-        (some) => some.length > 0,
-      )
+      const next = [required, this.#lackingIn(this.input, 'added'), open].find((gaps) => gaps.length > 0)
       if (next === undefined) throw this.renameError(this.input, error) ?? error
       for (const { path, initial } of next) this.input = withPart(this.input, path, this.#asStored(initial))
       return this.validated()
     }
+  }
+
+  #lackingIn(value: unknown, kind: Gap['kind']): Gap[] {
+    return this.changes.gaps.filter((gap) => gap.kind === kind && lacks(value, gap.path))
   }
 
   #asStored(value: unknown): unknown {
@@ -62,8 +63,7 @@ export class StateUpgrade {
 
   /** Gives `value` the added fields that it still lacks. `copy` makes the instance's own copy of an initial value. */
   async fillGaps(value: Fields, copy: (initial: unknown) => unknown): Promise<void> {
-    const added = this.changes.gaps.filter(({ path, kind }) => kind === 'added' && lacks(value, path))
-    for (const { path, initial } of added) {
+    for (const { path, initial } of this.#lackingIn(value, 'added')) {
       const [holder, key, field] = [fieldAt(value, path.slice(0, -1)) as Fields, path.at(-1)!, copy(initial)]
       claimInstances(field, `the state function of ${this.owner}`)
       defineField(holder, key, field)
@@ -87,10 +87,8 @@ export class StateUpgrade {
 
   /** The error for a `value` that lacks a field in whose place the stored state has a retired one. */
   renameError(value: unknown, cause?: unknown): Error | undefined {
-    const { gaps, retired: former } = this.changes
-    const added = gaps
-      .filter(({ path, kind }) => kind === 'replacing' && lacks(value, path))
-      .map(({ path }) => path)
+    const former = this.changes.retired
+    const added = this.#lackingIn(value, 'replacing').map(({ path }) => path)
     if (added.length === 0) return undefined
     const [from, to] = [codeOf(former[0]!), codeOf(added[0]!)]
     const finding = `lacks ${namesOf(added)} and has the undeclared ${namesOf(former)}, so a field may have been renamed`
@@ -108,10 +106,8 @@ function startsWith(path: Path, start: Path): boolean {
 }
 
 function namesOf(paths: readonly Path[]): string {
-  return paths
-    .slice(0, NAMED_FIELDS_MAX)
-    .map((path) => path.join('.'))
-    .join(', ')
+  const names = paths.slice(0, NAMED_FIELDS_MAX).map((path) => path.join('.'))
+  return names.join(', ')
 }
 
 function codeOf(path: Path): string {
