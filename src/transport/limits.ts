@@ -178,8 +178,6 @@ export const DATA_LIMITS = {
   /** Checks without an ack until a lane gets a new connection, and until it is reported as stalled. */
   redialTicks: 4,
   stallTicks: 10,
-  /** Leases are renewed on the system lanes, so those must work again well within one lease. */
-  systemRedialTicks: 2,
   /** Further lanes wait for a later check. Many quiet lanes suggest overload, which new connections make worse. */
   redialsPerTickMax: 32,
   /** Data of this size fits one packet on any path, since the smallest MTU of IPv6 is 1280. */

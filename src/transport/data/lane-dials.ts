@@ -18,6 +18,7 @@ export interface DialPorts<T, C> {
   random(): number
   associations(): Iterable<Association<T, C>>
   isSelf(association: Association<T, C>): boolean
+  isStalled(association: Association<T, C>): boolean
   /** A lane with pending work has lost its socket, or its dial has failed. */
   onFailing(association: Association<T, C>): void
   onReopen(): void
@@ -45,13 +46,17 @@ export class LaneDials<T, C> {
   readonly onUnreachableDeadline = (association: Association<T, C>): void => {
     // No message is waiting, and ending the association would lose the receive position that the peer needs.
     if (association.isOnlyProbed) return
-    // Extend the wait once by the local timer lag, because the peer's answer may be waiting unread.
-    const localLagMs = Math.min(
-      this.timer.totalLagMs - association.lagAtWaitStartMs,
-      this.unreachableTimeoutMs,
-    )
+    // Only the event loop of a stalled member is missing, and `maxLoopStallMs` bounds that.
+    if (this.ports.isStalled(association)) return this.startUnreachableDeadline(association)
+    // Extend the wait once. A socket shows that the peer lives, so its event loop gets as long as for an ack.
+    // Otherwise only the local timer lag counts, because the peer's answer may be waiting unread.
+    const localLagMs = this.timer.totalLagMs - association.lagAtWaitStartMs
+    const extraMs =
+      localLagMs >= 0 && association.lanes().some(({ socket }) => socket !== undefined)
+        ? DATA_LIMITS.ackTimeoutMs
+        : Math.min(localLagMs, this.unreachableTimeoutMs)
     association.lagAtWaitStartMs = Number.POSITIVE_INFINITY
-    if (localLagMs > 0) this.timer.set(association.unreachableDeadline, this.ports.turnMs() + localLagMs)
+    if (extraMs > 0) this.timer.set(association.unreachableDeadline, this.ports.turnMs() + extraMs)
     else this.ports.onTimedOut(association)
   }
 

@@ -23,8 +23,6 @@ export interface HealthPorts<T, C> {
   isExcused(association: Association<T, C>): boolean
   /** Whether the peer is stalled, or this node's event loop has lagged since the last tick. */
   hasLagged(association: Association<T, C>): boolean
-  /** The checks without an ack after which a lane gets a new connection. */
-  redialTicks(): number
   redial(association: Association<T, C>, lane: Lane<T>): void
   queued(association: Association<T, C>, lane: Lane<T>): void
   /** The lane has stalled, or has recovered if its `progress.stall` is undefined. */
@@ -99,7 +97,7 @@ export class LaneHealth<T, C> {
   private onQuiet(association: Association<T, C>, lane: Lane<T>): void {
     const { progress } = lane
     progress.onQuietTick(lane.isOpen, this.ports.hasLagged(association))
-    const redialTicks = this.ports.redialTicks()
+    const { redialTicks } = DATA_LIMITS
     if (progress.quietTicks <= redialTicks) progress.owesRedial = progress.quietTicks === redialTicks
     progress.owesRedial &&= lane.isOpen
     if (progress.owesRedial) this.redialIfRoom(association, lane)

@@ -20,7 +20,6 @@ function quietLanes(length: number, excused = 0) {
     expectsAcks: () => true,
     isExcused: ({ uid }) => Number(uid) < excused,
     hasLagged: () => false,
-    redialTicks: () => 4,
     redial: (_, lane) => redialled.push(lane),
     queued: () => {},
     onChange: () => {},

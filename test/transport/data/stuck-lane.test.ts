@@ -31,21 +31,6 @@ it.each([
   },
 )
 
-it.each([
-  { isSystem: true, delivered: [1, 2] },
-  { isSystem: false, delivered: [1] },
-])('is replaced within 2.5 s if it carries leases: $isSystem', async ({ isSystem, delivered }) => {
-  const world = new LaneWorld()
-  const a = Object.assign(addPlane(world, 0), { isSystem })
-  const b = addPlane(world, 1)
-  a.send(b, 1, BODY)
-  await world.pass(1_000)
-  socketOf(world, a).peer.setReading(false)
-  a.send(b, 2, BODY)
-  await world.pass(2_500)
-  expect(b.correlations).toEqual(delivered)
-})
-
 it('keeps a socket on which acks come, however slowly it drains', async () => {
   const world = new LaneWorld()
   const a = addPlane(world, 0)
