@@ -312,14 +312,16 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     route.isSearching = false
     this.searches -= cost
     if (this.routes.get(route.link) !== route || this.endpoint.plane.isClosing) return
-    route.outcome = { result: via === undefined ? best : REACH.carries, via, ticks: 0 }
+    // The search may have waited for the peer's event loop, or for a slow link. The direct answer gets as long.
+    const ticks = LIMITS.graceTicks + route.searchTicks
+    route.outcome = { result: via === undefined ? best : REACH.carries, via, ticks }
     this.applySearchOutcome(route, route.outcome)
   }
 
   /**
    * Acts on a finished search. If the peer has responded meanwhile, the search was needless. Otherwise the
-   * silent lanes move to the relay, or the search counts as a miss. Each tick calls this again during
-   * `graceTicks`.
+   * silent lanes move to the relay, or the search counts as a miss. Each tick calls this again while the
+   * outcome is held back.
    */
   private applySearchOutcome(route: Route, outcome: SearchOutcome): void {
     const { link } = route
@@ -331,7 +333,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
       return
     }
     const mayStillRespond = !route.isKnownCut
-    if (outcome.result !== REACH.no && mayStillRespond && outcome.ticks++ < LIMITS.graceTicks) return
+    if (outcome.result !== REACH.no && mayStillRespond && outcome.ticks-- > 0) return
     route.outcome = undefined
     const { via } = outcome
     const peer = this.member(link.association.uid)

@@ -13,7 +13,7 @@ import type { PeerLink } from '../peers/peer-link.js'
 import { RELAY_LIMITS as LIMITS } from './limits.js'
 import type { ReachResult } from './relay.js'
 
-/** The result of a relay search, and the ticks for which it has been held back. */
+/** The result of a relay search, and the ticks for which it is still held back. */
 export interface SearchOutcome {
   readonly result: ReachResult
   readonly via: Member | undefined
@@ -44,10 +44,8 @@ export class Route {
   private ackedAtLastTick = 0
   private ticksUntilDirectDial: number = LIMITS.directTicks
   private directDialBackoffTicks: number = LIMITS.directTicks
-  private readonly wasLinked: boolean
 
   constructor(readonly link: PeerLink) {
-    this.wasLinked = link.association.linked
     for (const lane of this.lanes) this.arrivals[indexOf(lane)] = lane.arrivals
   }
 
@@ -86,18 +84,19 @@ export class Route {
   /** Whether a search should start. `threshold` is the base number of silent ticks. */
   isDue(threshold: number): boolean {
     if (this.isSearching || this.outcome !== undefined || this.cooldownTicks > 0) return false
-    if (!this.isWanted || this.isOpening) return this.silentTicks - this.searchedAt >= this.probeThreshold
+    if (!this.isWanted || this.isOpening) return this.searchTicks >= this.probeThreshold
     if (this.isKnownCut) return true
     return this.silentTicks >= Math.min(LIMITS.switchTicksMax, threshold * 2 ** this.switchesWithoutProgress)
   }
 
   /**
-   * True if the control link has just connected and the first lane is still opening, which is slow on busy
-   * nodes.
+   * True if the silent lanes are still opening, and no dial has failed. That takes more round trips than a search,
+   * so a slow link would always lose the race.
    */
   private get isOpening(): boolean {
-    const { linked, hasSocket, failures } = this.link.association
-    return !this.wasLinked && linked && !hasSocket && failures === 0 && !this.isRelayed
+    const { gatedUntilMs, failures } = this.link.association
+    const hasFailed = failures > 0 || gatedUntilMs !== undefined || this.isRelayed
+    return !hasFailed && !this.silentLanes.some(({ isOpen }) => isOpen)
   }
 
   /**
@@ -120,6 +119,11 @@ export class Route {
   /** A search takes two round trips, so a peer on an equally slow link responds first, however slow that is. */
   get isHeardSinceSearch(): boolean {
     return this.searchedAt === 0
+  }
+
+  /** For how long the last search has run. */
+  get searchTicks(): number {
+    return this.silentTicks - this.searchedAt
   }
 
   onSearch(): void {

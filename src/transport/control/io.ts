@@ -20,7 +20,7 @@ export type ConnectionId = number
 /** Why a dial did not connect. Only `refused` shows that no process is listening. */
 export type DialFailure = 'refused' | 'timeout' | 'unreachable' | 'noDescriptors'
 
-/** How far a dial on a real socket has come. */
+/** How far a dial has come. */
 export interface DialProgress {
   readonly isLookingUp: boolean
   readonly lookupMs: number

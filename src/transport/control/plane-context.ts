@@ -234,8 +234,8 @@ export class DialTimeouts {
   constructor(private readonly baseMs: number) {}
 
   /**
-   * Returns the time that a dial may take, including its lookup. `progress` is undefined on simulated
-   * sockets, which do not retransmit a SYN and so gain nothing from a longer connect.
+   * Returns the time that a dial may take, including its lookup. `progress` is undefined while a simulated
+   * socket connects. It does not retransmit a SYN, and so gains nothing from a longer wait.
    */
   allowedMs(address: string, isOpen: boolean, progress: DialProgress | undefined): number {
     const timeoutMs = this.raisedTimeouts.get(address) ?? this.baseMs

@@ -139,17 +139,18 @@ export class MemoryNetwork extends LinkFaults {
     stream.handler = handler
     const absentHost = new MemoryHost(address, key, this.clock, undefined)
     const outMs = this.travelMs(from, absentHost, 0)
-    this.clock.schedule(outMs, () => this.onSyn(stream, this.hosts.get(key) ?? absentHost, handler))
+    this.clock.schedule(outMs, () => this.onSyn(stream, this.hosts.get(key) ?? absentHost, handler, outMs))
     return stream
   }
 
   /** Handles the arrival of a SYN. Link faults apply to both the SYN and its answer. */
-  private onSyn(stream: MemoryStream, host: MemoryHost, handler: DialHandler): void {
+  private onSyn(stream: MemoryStream, host: MemoryHost, handler: DialHandler, outMs: number): void {
     if (stream.isDead || this.dropsPacket(stream.host, host)) return
     const { listener } = host
     const accepted = listener !== undefined && !host.isCrashed
     if (accepted && !host.takeBacklogSlot()) return
-    this.clock.schedule(this.travelMs(host, stream.host, 0), () => {
+    const backMs = this.travelMs(host, stream.host, 0)
+    this.clock.schedule(backMs, () => {
       if (stream.isDead || this.dropsPacket(host, stream.host)) return
       stream.host.whenAwake(() => {
         if (stream.isDead) return
@@ -160,6 +161,7 @@ export class MemoryNetwork extends LinkFaults {
         }
         const acceptor = new MemoryStream(host, stream.host.key, listener)
         MemoryStream.connectPair(this, stream, acceptor)
+        stream.progress = { isLookingUp: false, lookupMs: 0, connectMs: outMs + backMs }
         stream.open()
         if (this.isDuplicated(stream.host, host)) this.duplicateConnect(stream, host)
       })

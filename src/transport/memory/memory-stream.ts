@@ -3,6 +3,7 @@
  * `Fabric` decides which segments are delayed or lost.
  */
 import type { Clock } from '../../base/time/virtual-clock.js'
+import type { DialProgress } from '../control/io.js'
 import type { MemoryHost } from './memory-host.js'
 
 /** Bytes in flight or unread in one direction before writes stay unsent. */
@@ -144,6 +145,8 @@ export class Pipe {
 /** One end of a stream. After `onClosed`, or after `destroy`, no handler is called any more. */
 export class MemoryStream {
   handler: StreamHandler | undefined
+  /** On the dialler's end, once it is open. */
+  progress: DialProgress | undefined
   private out: Pipe | undefined
   private readonly unsent: Uint8Array[] = []
   private finQueued = false

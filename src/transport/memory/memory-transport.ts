@@ -55,7 +55,8 @@ export class MemoryTransport extends EngineTransport {
       this.loopBlockedAtMs === undefined ? 0 : nowMs - this.loopBlockedAtMs
     // Derive nonces from the seed, so that runs are reproducible.
     const randomBytes = (count: number) => Uint8Array.from({ length: count }, () => random() * 256)
-    const engineOptions = { ...options, random, loopAgeMs, auth: { ...nodeAuth, randomBytes } }
+    const progressOf = (id: ConnectionId) => this.streams.get(id)?.progress
+    const engineOptions = { ...options, random, loopAgeMs, progressOf, auth: { ...nodeAuth, randomBytes } }
     this.driver = new ControlDriver(
       options.identity.uid,
       engine === 'native' ? new NativePlane(engineOptions) : new ControlPlane(engineOptions),

@@ -1,0 +1,45 @@
+/** Connections to members that are slow, but live. Runs in virtual time. */
+import { expect, it } from 'vitest'
+import { type Cluster, text } from '../../src/node/index.js'
+import { testCluster } from '../support/test-cluster.js'
+
+/** It needs the large lane, which a node opens on first use. */
+const LARGE = 'x'.repeat(100_000)
+const PATIENT = { timeoutMs: 60_000 }
+
+const setup = (node: Cluster) => void node.handle('size', (bytes) => String(bytes.length))
+const sumOf = (nodes: readonly Cluster[], name: string) =>
+  nodes.reduce((sum, node) => sum + node.counters()[name]!, 0)
+
+it.each([
+  ['a large request', LARGE],
+  ['a small request', 'x'],
+])('%s waits for a member whose event loop is blocked for 28 s', async (_, payload) => {
+  await using test = await testCluster(3, { setup })
+  const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
+  test.network.blockLoop(b.self.address)
+  const response = a.request(b.self, 'size', payload, PATIENT).then(text, ({ code }) => code)
+  await test.advance(28_000)
+  test.network.unblockLoop(b.self.address)
+  expect(await test.advanceUntil(response)).toBe(String(payload.length))
+})
+
+it('a lane that opens over a slow link is not relayed', async () => {
+  await using test = await testCluster(3, { setup })
+  const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
+  test.network.setLatency('any', 'any', { minMs: 400, maxMs: 400 })
+  await test.advanceUntil(a.request(b.self, 'size', LARGE))
+  expect(sumOf(test.nodes, 'lanesRelayed')).toBe(0)
+})
+
+it('round trips of 2.5 s replace no connection', async () => {
+  await using test = await testCluster(3, { setup, dial: { connectTimeoutMs: 5000 } })
+  const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
+  const calls = () => Promise.all([a.request(b.self, 'size', 'x'), a.directory.put('key', test.nowMs)])
+  await test.advanceUntil(calls())
+  await test.advance(5000)
+  const before = sumOf(test.nodes, 'lanesOpened')
+  test.network.setLatency('any', 'any', { minMs: 1250, maxMs: 1250 })
+  for (let round = 0; round < 8; round++) await test.advanceUntil(calls())
+  expect(sumOf(test.nodes, 'lanesOpened')).toBe(before)
+})
