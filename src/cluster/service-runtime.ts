@@ -8,6 +8,7 @@ import type { Affiliation, ClusterState, Member, ReportedDate } from '../members
 import type { SizeThresholds } from '../membership/model/size-thresholds.js'
 import type { Payload } from '../messaging/bytes.js'
 import type { FlowControl } from '../messaging/flow/flow-control.js'
+import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import type {
   Handler,
   MessageStream,
@@ -26,6 +27,9 @@ import type { EventOf, ShellEvent, ShellEventType } from './events/events.js'
 import type { WitnessLinks } from './lifecycle/witness-links.js'
 
 export type { Affiliation }
+
+/** For a request whose answer counts however late it is. It fails when the member or its connection is lost. */
+export const NO_DEADLINE = { timeoutMs: MESSAGING_LIMITS.timeoutMsMax } as const
 
 /** One incarnation of a member. */
 export interface Recipient {

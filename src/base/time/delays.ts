@@ -21,6 +21,20 @@ export async function waitAtMost<T>(task: PromiseLike<T>, clock: Timers, ms: num
   }
 }
 
+/** Like `waitAtMost`, but waits for another `ms` each time that `mustWait` holds. */
+export async function waitWhile<T>(
+  task: Promise<T>,
+  clock: Timers,
+  ms: number,
+  mustWait: () => boolean,
+): Promise<T | undefined> {
+  const ended = task.then((result) => ({ result }))
+  for (;;) {
+    const outcome = await waitAtMost(ended, clock, ms)
+    if (outcome || !mustWait()) return outcome?.result
+  }
+}
+
 /** `firstMs`, doubled for each earlier retry, up to `maxMs`. */
 export function backoffMs(firstMs: number, maxMs: number, retries: number): number {
   // The bound keeps the factor finite: zero times infinity is not a number.

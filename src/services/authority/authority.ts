@@ -108,13 +108,7 @@ export class Authority {
         options.formerNodeIds,
         hasRecord,
       )
-    this.#index = new QuorumIndex(
-      runtime,
-      directory,
-      this.#rule,
-      () => this.#machine,
-      () => this.#longLeaseMs,
-    )
+    this.#index = new QuorumIndex(runtime, directory, this.#rule, () => this.#machine)
     // V2: the quorum must not depend on a leaver whose handover misses the deadline. So a leaver gives up its
     // vote after half of that time, or much sooner if the quorum is at risk.
     runtime.shutdown.add('stopTakingWork', (signal, timeoutMs) => {

@@ -6,7 +6,8 @@
  */
 import { createHash } from 'node:crypto'
 import type { Uid } from '../../base/address.js'
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { waitWhile } from '../../base/time/delays.js'
+import { NO_DEADLINE, type ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { SyncedDirectory } from '../directory/directory.js'
 import {
   decodeIndexReply,
@@ -24,6 +25,8 @@ export const LOCK_CEILING_KEY = 'locks/ceiling'
 
 const TOPIC = 'skein:authority:index'
 const PAGE_ENTRIES = 128
+/** How often a round that still lacks answers checks whether a new one could do better. */
+const RECONSIDER_MS = 10_000
 
 /** This node as a voter. */
 export interface IndexVoter {
@@ -39,7 +42,6 @@ export class QuorumIndex {
     private readonly directory: SyncedDirectory,
     private readonly rule: QuorumRule,
     private readonly voter: () => IndexVoter | undefined,
-    private readonly longLeaseMs: () => number,
   ) {
     runtime.cluster.handle(TOPIC, async (bytes, { from }) => {
       const request = decodeIndexRequest(bytes)
@@ -93,23 +95,30 @@ export class QuorumIndex {
   /**
    * `task` resolves with the member's voter id if it has succeeded there. Slow members are not waited for.
    */
-  #untilQuorum(record: AuthorityRecord, task: (uid: Uid) => Promise<string | undefined>): Promise<boolean> {
-    const members = this.runtime.cluster.state.members.filter((one) => one.reachability !== 'unreachable')
+  async #untilQuorum(
+    record: AuthorityRecord,
+    task: (uid: Uid) => Promise<string | undefined>,
+  ): Promise<boolean> {
+    const { cluster, clock } = this.runtime
+    const live = () => cluster.state.members.filter((one) => one.reachability !== 'unreachable')
+    const members = live()
     const stamp = stampOf(record)
     const done = new Set<string>()
     const failed = new Set<Uid>()
     // Liveness: after a refusal, a new attempt is quicker than a wait for a member that may not answer at
     // all.
     const stalled = new Set(members.flatMap((one) => (one.reachability === 'stalled' ? one.uid : [])))
-    const mayYetSucceed = () => {
+    const isCurrent = () => {
       const own = this.voter()?.record
-      if (own === undefined || !isStampOf(stamp, own)) return false
+      return own !== undefined && isStampOf(stamp, own)
+    }
+    const mayYetSucceed = () => {
       const open = allVoters(record).flatMap(({ uid, id }) => (failed.has(uid) || stalled.has(uid) ? [] : id))
-      return isQuorum(this.rule, record, new Set([...done, ...open]))
+      return isCurrent() && isQuorum(this.rule, record, new Set([...done, ...open]))
     }
     // Counting a quorum visits all voters, so a large cluster counts only after every few answers.
     const stride = Math.ceil(members.length / 16)
-    return new Promise((resolve, reject) => {
+    const round = new Promise<boolean>((resolve, reject) => {
       const tasks = members.map(async ({ uid }) => {
         const id = await task(uid)
         if (id === undefined) {
@@ -118,13 +127,18 @@ export class QuorumIndex {
       })
       Promise.all(tasks).then(() => resolve(isQuorum(this.rule, record, done)), reject)
     })
+    // Late answers count, unless a new round may reach further members, or one that has refused.
+    const asked = new Set(members.map(({ uid }) => uid))
+    const isBest = () => isCurrent() && live().every(({ uid }) => asked.has(uid) && !failed.has(uid))
+    return (await waitWhile(round, clock, RECONSIDER_MS, isBest)) === true
   }
 
   #ask(uid: Uid, request: IndexRequest): Promise<IndexReply | undefined> {
     const { cluster } = this.runtime
     if (uid === cluster.self.uid) return this.#answer(uid, request)
-    const options = { timeoutMs: Math.ceil(this.longLeaseMs() / 2) }
-    return cluster.request({ uid }, TOPIC, encode(request), options).then(decodeIndexReply, () => undefined)
+    return cluster
+      .request({ uid }, TOPIC, encode(request), NO_DEADLINE)
+      .then(decodeIndexReply, () => undefined)
   }
 
   async #answer(

@@ -10,9 +10,6 @@ import { type Linked, LinkedList } from '../../base/platform/linked-list.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Authority } from '../authority/authority.js'
 
-/** How long a reply or a save waits for the permit. */
-const WAIT_MS = 10_000
-
 interface RunningWrite extends Linked<RunningWrite> {
   readonly unit: string
   reject(error: SkeinError): void
@@ -67,15 +64,14 @@ export class WorkPermit {
   }
 
   /**
-   * Resolves when the permit is valid. Rejects with `ERR_SKEIN_FENCED` if it is revoked first, if `isOver`,
-   * or after `WAIT_MS`. `isOver` is checked only when the permit wakes its waiters.
+   * Resolves when the permit is valid. Rejects with `ERR_SKEIN_FENCED` if it is revoked first, or if
+   * `isOver`, which is checked only when the permit wakes its waiters. The end of the lease bounds the wait.
    */
   async require(unit: string, isOver: () => boolean): Promise<void> {
-    const { clock } = this.runtime
-    const [revocations, untilMs] = [this.#revocations, clock.nowMs() + WAIT_MS]
-    while (!isOver() && revocations === this.#revocations && clock.nowMs() < untilMs) {
+    const revocations = this.#revocations
+    while (!isOver() && revocations === this.#revocations) {
       if (this.isValid) return
-      await this.#change(Math.ceil(untilMs - clock.nowMs()))
+      await this.#change()
     }
     throw this.#fenced(unit)
   }
@@ -107,15 +103,8 @@ export class WorkPermit {
     })
   }
 
-  #change(timeoutMs?: number): Promise<void> {
-    return new Promise((resolve) => {
-      const timer =
-        timeoutMs === undefined ? undefined : this.runtime.clock.schedule(Math.max(0, timeoutMs), resolve)
-      this.#waiters.push(() => {
-        timer?.cancel()
-        resolve()
-      })
-    })
+  #change(): Promise<void> {
+    return new Promise((resolve) => this.#waiters.push(resolve))
   }
 
   readonly #wake = (): void => {

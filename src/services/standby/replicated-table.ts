@@ -6,7 +6,7 @@
 
 import type { Uid } from '../../base/address.js'
 import { OneTimer } from '../../base/time/clock.js'
-import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { NO_DEADLINE, type ServiceRuntime } from '../../cluster/service-runtime.js'
 import { decodeAnswer, encode } from './codec.js'
 import type { CopyStore } from './protocol/copy-store.js'
 import {
@@ -167,7 +167,9 @@ export class ReplicatedTable {
       this.#step()
     }
     if (to === cluster.self.uid) return void Promise.resolve(this.ports.store.answer(call)).then(answered)
-    cluster.request({ uid: to }, STANDBY_TOPIC, encode(call), { timeoutMs: STANDBY_LIMITS.answerMs }).then(
+    // Another member can replace a slow standby, but not the copy that a new coordinator reads.
+    const options = call.type === 'seal' ? NO_DEADLINE : { timeoutMs: STANDBY_LIMITS.answerMs }
+    cluster.request({ uid: to }, STANDBY_TOPIC, encode(call), options).then(
       (bytes) => answered(decodeAnswer(bytes)),
       () => answered(undefined),
     )

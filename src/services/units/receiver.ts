@@ -27,8 +27,8 @@ export interface ReceiverPorts {
   readonly authority: Pick<Authority, 'hasLease'>
   readonly permit: WorkPermit
   supervisorAt(address: string): UnitSupervisor | undefined
-  /** Identifies this node's incarnation. Undefined while the node is not a member. */
-  incarnation(): object | undefined
+  /** Changes when this node loses its lease. Undefined while the node is not a member. */
+  incarnation(): number | undefined
 }
 
 export function receiveUnitMessages(ports: ReceiverPorts): void {
@@ -134,7 +134,7 @@ export function receiveAlarm(permit: WorkPermit, shard: UnitSupervisor | undefin
 function release<T>(
   ports: ReceiverPorts,
   unit: string,
-  incarnation: object | undefined,
+  incarnation: number | undefined,
   answer: T,
 ): NowOrLater<T> {
   return ports.permit.isValid ? answer : regainPermit(ports, unit, incarnation).then(() => answer)
@@ -143,7 +143,7 @@ function release<T>(
 function releaseError(
   ports: ReceiverPorts,
   supervisor: UnitSupervisor,
-  incarnation: object | undefined,
+  incarnation: number | undefined,
   error: unknown,
 ): Promise<never> {
   const { permit } = ports
@@ -155,7 +155,7 @@ function releaseError(
   return regainPermit(ports, supervisor.name, incarnation).then(() => Promise.reject(error))
 }
 
-async function regainPermit(ports: ReceiverPorts, unit: string, incarnation: object | undefined) {
+async function regainPermit(ports: ReceiverPorts, unit: string, incarnation: number | undefined) {
   try {
     await ports.permit.require(unit, () => incarnation === undefined || incarnation !== ports.incarnation())
   } catch (error) {

@@ -3,7 +3,6 @@
 import { getEventListeners } from 'node:events'
 import { expect, test, vi } from 'vitest'
 import { WorkPermit } from '../../../src/services/coordination/permit.js'
-import { UNIT_LIMITS } from '../../../src/services/units/limits.js'
 import { ScriptedLeases } from '../units/scripted-leases.js'
 import { failure, gate, outcome, ScriptedNode, settled } from '../units/scripted-node.js'
 
@@ -42,14 +41,15 @@ test.each(['confirmed', 'aborted'])(
   },
 )
 
-test('a fenced node suspends work for a bounded time', async () => {
+test('a fenced node suspends work until it is confirmed, however late', async () => {
   const { node, permit } = owner()
   node.fenced = true
   const sure = permit.require('job', () => false)
-  await node.pass(UNIT_LIMITS.turnMs - 1)
+  await node.pass(60_000)
   expect(await outcome(sure)).toBe('pending')
-  await node.pass(1)
-  expect(await outcome(sure)).toMatchObject(FENCED)
+  node.fenced = false
+  node.emit('selfConfirmed')
+  expect(await outcome(sure)).toBeUndefined()
 })
 
 test('a write in flight is abandoned only if the node is fenced for lack of a quorum', async () => {
@@ -77,15 +77,6 @@ test.each([
   await expect(permit.guard('job', fail, () => isOver)).rejects.toMatchObject({ code })
 })
 
-test('the wait ends on time even if nothing wakes the permit', async () => {
-  const { node, permit } = owner()
-  node.fenced = true
-  const required = permit.require('job', () => false)
-  expect(await outcome(required)).toBe('pending')
-  await node.pass(10_000)
-  expect(await outcome(required)).toMatchObject(FENCED)
-})
-
 test.each(['before', 'during'])('a write is fenced if the membership ends %s it', async (when) => {
   let isOver = when === 'before'
   const write = vi.fn(async () => {
@@ -103,7 +94,7 @@ test.each(['before', 'during'])('a write is not acknowledged if the permit lapse
   })
   const guarded = permit.guard('job', write, () => false)
   expect(await outcome(guarded)).toBe('pending')
-  await node.pass(UNIT_LIMITS.turnMs)
+  permit.revoke()
   expect(await outcome(guarded)).toMatchObject(FENCED)
   expect(write).toHaveBeenCalledTimes(when === 'before' ? 0 : 1)
 })

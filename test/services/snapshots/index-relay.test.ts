@@ -104,10 +104,11 @@ test('another coordinator finds the snapshot through a quorum that overlaps in o
   expect(await save('f', 20)).toBe(2)
 })
 
-test('a claim and a save succeed if every answer takes longer than the request timeout', async () => {
+// With 0, the claim counts its own fencing token, which a quorum must store.
+test.each([10, 0])('a claim with token %i and a save succeed if every answer is late', async (fence) => {
   const { all, node, soon } = cluster()
   for (const one of all) one.delayMs = 3500
-  const held = await soon(node('a').claim('job', 10), 30_000)
+  const held = await soon(node('a').claim('job', fence), 30_000)
   expect(await soon(held.save(BYTES), 30_000)).toBe(1)
 })
 

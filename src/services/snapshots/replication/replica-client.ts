@@ -7,7 +7,7 @@
 import type { Uid } from '../../../base/address.js'
 import { isSkeinError, type SkeinError } from '../../../base/errors.js'
 import { whenAborted } from '../../../base/options/signals.js'
-import { sleep, waitAtMost } from '../../../base/time/delays.js'
+import { sleep, waitWhile } from '../../../base/time/delays.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { Member, MemberStatus } from '../../../membership/model/model.js'
@@ -43,7 +43,7 @@ export interface Answer {
   readonly answer: unknown
 }
 
-/** Lets a read wait beyond the request timeout, for the answers that it cannot do without. */
+/** Lets a round wait beyond the request timeout, for the answers that it cannot do without. */
 export interface Patience {
   /** The caller's deadline. */
   readonly endMs: number
@@ -144,25 +144,17 @@ export class ReplicaClient {
   }
 
   /** Asks all of `others`, or those in `only`. Returns the replies that arrive in time. */
-  async askAll(question: Question, only?: ReadonlySet<Uid>): Promise<readonly Answer[]> {
+  askAll(question: Question, only?: ReadonlySet<Uid>, patience?: Patience): Promise<readonly Answer[]> {
     const asked = this.others.filter(({ uid }) => only?.has(uid) !== false)
-    const answers = asked.map(async (member) => ({
-      member,
-      answer: await this.#tryAsking(member.uid, question),
-    }))
-    return (await Promise.all(answers)).filter(({ answer }) => answer !== undefined)
+    return this.#gather(asked, patience, (uid, timeoutMs) => this.#tryAsking(uid, question, timeoutMs))
   }
 
   /**
    * Waits for a round of requests for the request timeout, and then again for as long as it `needsMore`, because a
    * new round would be just as slow. Undefined if the round has not ended by then.
    */
-  async awaitRound<T>(round: Promise<T>, needsMore: () => boolean): Promise<T | undefined> {
-    const ended = round.then((result) => ({ result }))
-    for (;;) {
-      const outcome = await waitAtMost(ended, this.#clock, this.requestTimeoutMs)
-      if (outcome || !needsMore()) return outcome?.result
-    }
+  awaitRound<T>(round: Promise<T>, needsMore: () => boolean): Promise<T | undefined> {
+    return waitWhile(round, this.#clock, this.requestTimeoutMs, needsMore)
   }
 
   /** Returns undefined if the request fails. */
@@ -176,21 +168,28 @@ export class ReplicaClient {
   }
 
   /** Sends `look` to all witnesses, or to those in `only`. Returns the replies that arrive in time. */
-  async queryWitnesses(
+  queryWitnesses(
     unit: string,
     stamp?: Stamp,
     only?: ReadonlySet<Uid>,
     patience?: Patience,
   ): Promise<readonly Answer[]> {
     const asked = this.witnesses.filter(({ uid }) => only?.has(uid) !== false)
+    return this.#gather(asked, patience, (uid, timeoutMs) =>
+      this.#askWitness(uid, { type: 'look', unit, stamp }, timeoutMs).catch((error) =>
+        hasErrorCode(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
+      ),
+    )
+  }
+
+  async #gather(
+    asked: readonly Member[],
+    patience: Patience | undefined,
+    ask: (uid: Uid, timeoutMs: number) => Promise<unknown>,
+  ): Promise<readonly Answer[]> {
     const timeoutMs = Math.max(this.requestTimeoutMs, Math.ceil((patience?.endMs ?? 0) - this.#clock.nowMs()))
     const replies = new Map<Uid, unknown>()
-    const requests = asked.map(async ({ uid }) => {
-      const answer = await this.#askWitness(uid, { type: 'look', unit, stamp }, timeoutMs).catch((error) =>
-        hasErrorCode(error, 'ERR_SKEIN_NO_HANDLER') ? {} : undefined,
-      )
-      replies.set(uid, answer)
-    })
+    const requests = asked.map(async ({ uid }) => replies.set(uid, await ask(uid, timeoutMs)))
     const { members } = this.#cluster.state
     // Liveness: a new round may reach further members, or one that has failed or refused.
     const mayRetryHelp = () =>
@@ -339,9 +338,9 @@ export class ReplicaClient {
     return typeof file === 'string' ? 'failed' : readSnapshot(file)
   }
 
-  async #tryAsking(uid: Uid, question: Question): Promise<unknown> {
+  async #tryAsking(uid: Uid, question: Question, timeoutMs?: number): Promise<unknown> {
     try {
-      return await this.#ask(uid, question)
+      return await this.#ask(uid, question, WIRE_TOPICS.ask, timeoutMs)
     } catch (error) {
       this.#noteFailure(uid, error)
       return undefined
