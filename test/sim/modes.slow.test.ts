@@ -12,6 +12,8 @@ const runOf = (plan: object) => new Run(readPlan(JSON.stringify({ seed: 1, ...pl
 it.each([
   ['noQuorumRule', 6, 5],
   ['defaults', 4, 4],
+  ['busy', 3, 4],
+  ['busy-with-faults', 2, 4],
   ['thresholds', 20, 7],
   ['sustained-churn', 6, 7],
   ['mixed', 6, 6],

@@ -21,7 +21,7 @@ const LINK_FAULTS: Readonly<Partial<Record<Fault['kind'], LinkFault>>> = {
   deaf: 'closed',
   loss: 'doubtful',
   lossIn: 'doubtful',
-  slow: 'doubtful',
+  slow: 'slow',
   flap: 'doubtful',
   clog: 'doubtful',
 }

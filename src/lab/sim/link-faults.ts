@@ -1,8 +1,8 @@
 /** The current faults of directed links between simulated nodes. */
 import type { SimNode } from './sim-node.js'
 
-/** `closed`: nothing passes. `doubtful`: traffic may be lost or delayed. */
-export type LinkFault = 'closed' | 'doubtful'
+/** `closed`: nothing passes. `doubtful`: traffic may be lost or delayed. `slow`: it is delayed. */
+export type LinkFault = 'closed' | 'doubtful' | 'slow'
 
 export class LinkFaults {
   private readonly links = new Map<SimNode, Map<SimNode, LinkFault>>()

@@ -4,7 +4,7 @@ import { createRandom, pick, type Random, randomInteger } from '../../../base/ti
 import { SIZE_THRESHOLDS } from '../../../membership/model/size-thresholds.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
-import { withBusyLoop } from './busy-loops.js'
+import { withBusyLoop, withSlowness, withSlownessAndFaults } from './busy-loops.js'
 import { drawChurn } from './churn.js'
 import { fault } from './incidents.js'
 import { withLowThresholds, withoutQuorumRule } from './modes.js'
@@ -100,6 +100,19 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   defaults: {
     description: 'operations and partitions with no option but dataDir, sometimes beside gateways',
     draw: (options) => drawWithProductDefaults(options, PLAN_DEFAULTS),
+  },
+  busy: {
+    description:
+      'default settings; any loops block for up to 20 s, links are slow, and nothing may abort or move',
+    draw: (options) =>
+      withSlowness({
+        ...drawWithProductDefaults({ ...options, faultsMs: 0 }, PLAN_DEFAULTS),
+        faultsMs: options.faultsMs,
+      }),
+  },
+  'busy-with-faults': {
+    description: 'the same slowness beside the faults of defaults, with one-way cuts',
+    draw: (options) => withSlownessAndFaults(drawWithProductDefaults(options, PLAN_DEFAULTS)),
   },
   thresholds: {
     description: 'a swarm that runs the code of large clusters; every third seed has units',

@@ -14,6 +14,7 @@ import { FaultsStayLocal } from './authority/isolation.js'
 import { HistoriesHaveReasons } from './authority/new-histories.js'
 import { isQuorumOfHeldRecords, QuorumMakesProgress } from './authority/progress.js'
 import { RecordsFormOneChain } from './authority/record-chain.js'
+import { BusyIsNotDead, isOnlySlow } from './authority/slowness.js'
 import { SuccessiveHistories } from './authority/successive-histories.js'
 import type { OneCluster } from './one-cluster.js'
 import { type OwnerExemption, OwnerExemptions } from './owner-exemptions.js'
@@ -50,6 +51,7 @@ export class UnitRules {
       new HistoriesHaveReasons(processes, clusters),
       this.progress,
       ...(processes.has('isolation') ? [this.isolation, new SuccessiveHistories(processes, truth)] : []),
+      ...(processes.has('isolation') && isOnlySlow(processes.plan) ? [new BusyIsNotDead(processes)] : []),
     ]
     processes.rules = [...checks, this.twoOwners]
     this.rules = [processes, ...processes.rules]

@@ -30,9 +30,11 @@ export class ServiceNetwork {
 
   carry(from: SimNode, to: SimNode, topic: string, deliver: () => void, lost: () => void): void {
     const { random, sim } = this
-    const isBad = this.faultOf(from, to) === 'doubtful'
+    const fault = this.faultOf(from, to)
+    const isBad = fault === 'doubtful' || fault === 'slow'
+    const loses = fault === 'slow' ? !this.settings.isolation : isBad
     const retransmits = RETRANSMITTING_TOPICS.has(topic) && !this.settings.isolation
-    if (isBad ? random() < FAULTY_LINK.loss : retransmits && random() < LOSS) return lost()
+    if (loses ? random() < FAULTY_LINK.loss : retransmits && random() < LOSS) return lost()
     const mayWait = random() < HELD_SHARE
     const arrive = () => {
       if (this.faultOf(from, to) !== 'closed') deliver()

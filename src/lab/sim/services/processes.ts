@@ -30,6 +30,7 @@ export interface ServiceRule extends Rule {
   acted?(run: UnitRun): void
   /** A save was acknowledged. */
   saved?(run: UnitRun): void
+  saveFailed?(run: UnitRun): void
   scratchRestored?(run: UnitRun, value: string | undefined): void
   locked?(hold: LockHold): void
   /** `lock.ready()` has let the holder take a step. */

@@ -118,7 +118,7 @@ export class UnitRun {
     try {
       await this.context.save()
     } catch (error) {
-      if (isSkeinError(error) && error.code === 'ERR_SKEIN_STORAGE') return
+      if (isSkeinError(error, 'ERR_SKEIN_STORAGE')) return all.notify((rule) => rule.saveFailed?.(this))
       throw error
     }
     this.unsavedSinceMs = undefined
