@@ -1,4 +1,5 @@
 /** Checks each call against docs/reference/delivery.md and docs/reference/unit-lifecycle.md. */
+import { TOO_LATE } from '../../src/messaging/failures.js'
 import { isSkeinError } from '../../src/node/index.js'
 import { isExempt } from './check-delays.js'
 import { type Call, type Condition, describeCall, type History, isOneWay } from './history.js'
@@ -54,12 +55,15 @@ function brokenRule(history: History, call: Call): string | undefined {
 }
 
 function mayFail(history: History, call: Call): boolean {
-  const { code, cause } = call.error!
+  const { code, cause, message } = call.error!
   const had = (...conditions: Condition[]) => history.had(conditions, call.startMs, call.endMs!)
   const causeCode = (cause as { code?: string } | undefined)?.code
   if (causeCode === REJECTED) return true
   if (causeCode === 'ERR_SKEIN_INVALID_STATE' && call.isInvalid) return true
   if ((code === 'ERR_SKEIN_TIMEOUT' || code === 'ERR_SKEIN_BUSY') && had('slow')) return true
+  // Slowness fails only a call whose own deadline has passed, or would pass in the backlog.
+  const isLate = call.endMs! - call.startMs >= (call.timeoutMs ?? SEND_MS) || message.includes(TOO_LATE)
+  if (isLate && had('busy')) return true
   if (code === 'ERR_SKEIN_ABORTED' && call.signal?.aborted) return true
   return isExempt(history, call, call.endMs!)
 }

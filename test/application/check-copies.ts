@@ -10,6 +10,8 @@ import { linkKey, type World } from './world.js'
 
 /** A lookup omits the snapshots that later saves replace before it has read them. */
 const LOOKUPS_MAX = 3
+/** A heartbeat, and its report over slow links. */
+const RECOVERED_MS = 3000
 
 /** Checks the receipt that `owner` has just got, for a change that it made at `startMs`. */
 export function checkReceipt(world: World, owner: Process, { copies }: SaveReceipt, startMs: number): void {
@@ -32,8 +34,9 @@ export function checkReceipt(world: World, owner: Process, { copies }: SaveRecei
   }
 }
 
-function isWorking({ isServing, paused, disk }: Process, sinceMs: number): boolean {
-  return isServing && paused === undefined && disk!.worksSince(sinceMs)
+/** A blocked member is stalled, and so not available, until the news of its recovery arrives. */
+function isWorking({ isServing, paused, disk, blockEndMs }: Process, sinceMs: number): boolean {
+  return isServing && paused === undefined && disk!.worksSince(sinceMs) && blockEndMs + RECOVERED_MS < sinceMs
 }
 
 /** P6 gives up on a reachable member after 5 s of silence. Here, the link has been cut for so long, and has no relay. */
@@ -58,7 +61,7 @@ export async function checkFirstWrite({ history, test, checkedOwners }: World, c
     if (found === undefined || found.some((snapshot) => snapshot.fence >= fence)) return
   }
   // A lookup skips the members that do not answer.
-  if (!history.had(['fault', 'deployment', 'slow'], call.startMs, test.nowMs))
+  if (!history.had(['fault', 'deployment', 'slow', 'busy'], call.startMs, test.nowMs))
     history.violate('an owner writes before its first response', `${unit}: ${describeCall(call)}`)
 }
 

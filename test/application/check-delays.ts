@@ -11,7 +11,7 @@ export function checkDelays(world: World): void {
     const tookMs = doneMs - awaitedFromMs(call)
     if (
       tookMs > PROMPT_MS + scanMs(world, call) &&
-      !history.had(['slow'], startMs, doneMs) &&
+      !history.had(['slow', 'busy'], startMs, doneMs) &&
       !isExempt(history, call, doneMs)
     )
       history.violate('no call takes over 2 s without a fault', `${describeCall(call)} took ${tookMs} ms`)

@@ -22,6 +22,7 @@ export async function checkReports(world: World): Promise<void> {
     }
   }
   expectReports('a healthy cluster reports no failure', '')
+  if (world.isBusy) return
   world.expectsSilence = false
   const [caller, host] = [members[0]!.node!, members.at(-1)!.node!]
   let isBroken = true

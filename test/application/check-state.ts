@@ -7,7 +7,7 @@ import { type Ledger, ledgerNames, requestLedger, SINGLETON, type Write } from '
 import type { World } from './world.js'
 
 /** In this last part of the quiet period, no unit moves and no alarm is left to fire. */
-const STILL_MS = 300_000
+const STILL_SHARE = 5 / 13
 /** The default `intervalMs`, and the time of a write. */
 export const SNAPSHOT_MS = 11_000
 /** The same after the longest period of slow handlers, and its backlog. */
@@ -15,7 +15,7 @@ const SLOW_SNAPSHOT_MS = 60_000
 
 export async function checkFinalState(world: World, fleet: Fleet): Promise<void> {
   const { test, history, plan } = world
-  const stillSinceMs = test.nowMs - STILL_MS
+  const stillSinceMs = test.nowMs - STILL_SHARE * world.quietMs
   const serving = world.processes.filter(({ isServing }) => isServing)
   const members = serving.filter(({ node }) => node !== undefined)
   const sizes = members.map(({ node }) => node!.members.length)

@@ -14,6 +14,7 @@ import { type Choices, PROMPT_MS, RECOVERY_MS, type World } from './world.js'
 const LONG_PAUSE_MS = 320_000
 /** The longest gap of each class, from none to minutes. */
 const GAPS_MS = [0, 0, 100, 1000, 5000, 25_000, 180_000]
+const BUSY_GAP_MS = 5000
 /** A join or a leave takes a few epochs of the membership. Its deadlines, which begin at 5 s, are for faults. */
 const STEP_MS = 4500
 const MACHINES_MIN = 2
@@ -51,7 +52,14 @@ export class Deployer {
     }
   }
 
+  /** Restarts the members that run the previous release of skein, with the current one. */
+  async completeUpgrade(): Promise<void> {
+    this.world.previous = undefined
+    await this.#restart(this.fleet.all.filter(({ process }) => process.isOld))
+  }
+
   async #gap(maxMs = this.#gapMaxMs): Promise<void> {
+    if (this.world.isBusy) maxMs = Math.min(maxMs, BUSY_GAP_MS)
     if (maxMs > 0) await this.world.test.sleep(this.choices.between(1, maxMs))
   }
 
@@ -206,6 +214,7 @@ export class Deployer {
 
   async #stop({ process, node }: Machine): Promise<void> {
     const { test, history } = this.world
+    while (process.paused !== undefined) await process.paused
     history.note(`${process.name} shuts down`)
     process.isServing = false
     process.stopMs = test.nowMs
@@ -233,7 +242,7 @@ export class Deployer {
     await this.workload.around(step)
     end(PROMPT_MS)
     const tookMs = test.nowMs - startMs
-    if (tookMs > STEP_MS && !history.had(['fault', 'slow'], startMs, test.nowMs))
+    if (tookMs > STEP_MS && !history.had(['fault', 'slow', 'busy'], startMs, test.nowMs))
       history.violate('no operation waits without a fault', `${name} at ${startMs} ms took ${tookMs} ms`)
   }
 }

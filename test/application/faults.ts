@@ -26,8 +26,8 @@ export async function injectFaults(
 ): Promise<void> {
   const kinds = FAULTS.filter((kind) => world.has(kind))
   const faults: Promise<void>[] = []
-  for (let left = kinds.length === 0 ? 0 : choices.between(2, 8); left > 0; left--) {
-    await world.test.sleep(choices.between(1, choices.oneOf([3000, 40_000])))
+  for (let left = kinds.length === 0 ? 0 : choices.between(2, world.isBusy ? 3 : 8); left > 0; left--) {
+    await world.test.sleep(choices.between(1, choices.oneOf([3000, world.isBusy ? 15_000 : 40_000])))
     const machines = fleet.all.filter(({ node }) => node !== undefined)
     const [first, share] = [choices.oneOf(machines), choices.oneOf([0, 0, 0, 0.4, 1])]
     const victims = machines.filter((machine) => machine === first || choices.chance(share))
@@ -129,7 +129,7 @@ async function partition(fault: Fault) {
   const all = [...test.nodes.map(({ self }) => self.address), CLIENT_ADDRESS]
   const others = all.filter(({ host }) => !here.some((address) => address.host === host))
   const there = choices.chance(0.2) ? [choices.oneOf(others)] : others
-  const oneWay = choices.chance(0.2)
+  const oneWay = choices.chance(world.isBusy ? 0.6 : 0.2)
   const [from, to] = [here, there].map((side) => side.map(({ host }) => host))
   history.note(`${from} is cut ${oneWay ? 'one way ' : ''}from ${to} for ${forMs} ms`)
   const links = here.flatMap((a) => there.map((b) => [a, b] as const))

@@ -14,6 +14,7 @@ import type { TestNodeOptions } from '../../src/node/subpaths/testing.js'
 import { exitProcess, ProcessClock } from '../../src/node/test-cluster/test-process.js'
 import { START_DATE_MS, testCluster } from '../support/test-cluster.js'
 import { virtualLease } from '../support/virtual-lease.js'
+import { watchForDisturbances } from './busy.js'
 import { Disk } from './disk.js'
 import { declareLedgers, GROUP } from './ledgers.js'
 import { competeForLock } from './one-owner.js'
@@ -118,7 +119,7 @@ export class Fleet {
     this.world.history.note(`${process.name} ${isExit ? 'exits' : 'crashes'}`)
     process.isCrashed = true
     this.#onEnded(process)
-    if (isExit) exitProcess(node)
+    if (isExit && process.paused === undefined) exitProcess(node)
     else this.world.test.crash(node)
   }
 
@@ -164,6 +165,10 @@ export class Fleet {
     )
     const failoverAfterMs = world.has('fastFailover') ? 7000 : undefined
     const freezeToleranceMs = machine.index < world.plan.freezeTolerant ? (failoverAfterMs ?? 15_000) : 0
+    const logger = this.#loggerOf(process)
+    // Each start may be an upgrade of skein, or a downgrade.
+    process.isOld = world.previous !== undefined && world.choices.chance(0.5)
+    if (process.isOld) world.previous!.loggers.add(logger)
     machine.process = process
     world.processes.push(process)
     return {
@@ -180,7 +185,7 @@ export class Fleet {
       failoverAfterMs,
       heartbeat: freezeToleranceMs > 0 ? { freezeToleranceMs } : undefined,
       rejoin: world.has('noRejoin') ? false : undefined,
-      logger: this.#loggerOf(process),
+      logger,
       setup: async (node, test) => {
         world.test = test
         machine.node = process.node = node
@@ -202,6 +207,7 @@ export class Fleet {
     const { node, process } = machine
     node.on('deadLetter', (letter) => history.deadLetters.push({ ...letter, on: process, atMs: test.nowMs }))
     for (const type of ['unitStarted', 'unitStopped'] as const) node.on(type, () => history.begin('move')())
+    watchForDisturbances(this.world, process, node)
     node.on('unitFailed', ({ error }) => {
       if ((error as { code?: string }).code !== REJECTED) history.begin('unitFailure')()
     })

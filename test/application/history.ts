@@ -57,8 +57,9 @@ export interface Observation {
 
 /**
  * What a run goes through. During `missingVersion`, no running member can load the latest version of the state.
+ * During `busy`, event loops block or links are slow.
  */
-export type Condition = 'fault' | 'deployment' | 'missingVersion' | 'move' | 'slow' | 'unitFailure'
+export type Condition = 'busy' | 'fault' | 'deployment' | 'missingVersion' | 'move' | 'slow' | 'unitFailure'
 
 export const isOneWay = ({ kind }: Call): boolean =>
   kind === 'send' || kind === 'publish' || kind === 'session'

@@ -1,18 +1,24 @@
 /** Checks that no unit or lock has two owners. No fault excuses that. */
 import { once } from 'node:events'
 import type { UnitContext } from '../../src/node/index.js'
+import { expectUndisturbed } from './busy.js'
 import type { Process } from './process.js'
 import type { World } from './world.js'
 
 const RETRY_MS = 1000
 
 /** Call it as a handler begins. */
-export function checkOwner(
-  { history, test, unitFences }: World,
-  by: Process,
-  { name, fence }: UnitContext,
-): void {
-  if (fence >= (unitFences.get(name) ?? 0)) unitFences.set(name, fence)
+export function checkOwner({ history, test, unitOwners }: World, by: Process, context: UnitContext): void {
+  const { name, fence } = context
+  const last = unitOwners.get(name) ?? { by, context }
+  // A process that stands still can abort nothing.
+  const isRunning = !last.by.isCrashed && last.by.paused === undefined
+  if (fence > last.context.fence && isRunning && !last.context.signal.aborted)
+    history.violate(
+      'a signal aborts before a takeover',
+      `${by.name} takes ${name} from ${last.by.name} at ${test.nowMs} ms`,
+    )
+  if (fence >= last.context.fence) unitOwners.set(name, { by, context })
   else
     history.violate(
       'a unit has one owner',
@@ -32,6 +38,7 @@ export async function competeForLock(world: World, process: Process): Promise<vo
       lockHolders.set(process, lock.signal)
       await Promise.race([once(lock.signal, 'abort'), quietBegan.promise])
       lockHolders.delete(process)
+      if (lock.signal.aborted) expectUndisturbed(world, process, `its lock aborts: ${lock.signal.reason}`)
     }
     void lock?.release()
     await test.sleep(RETRY_MS)

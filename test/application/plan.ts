@@ -42,22 +42,41 @@ const LOADS = ['slowHandlers', 'throwingHandlers', 'bursts', 'unawaitedCalls'] a
 /** These faults overlap no other. */
 const LOSSES = ['lostMachine', 'lostHolders'] as const
 export const FAULTS = ['badDisks', 'slowDisks', 'crashes', 'pauses', 'partitions'] as const
+/** Neither is a fault. Only the busy kinds of run have them. */
+const SLOWNESS = ['blockedLoops', 'slowLinks'] as const
 export const DEPLOYMENTS = ['restarts', 'canaries', 'rollouts', 'pausedRollouts', 'rollbacks'] as const
 /** These overlap no fault, because a machine that leaves for good takes its disk with it. */
 export const RESIZES = ['joins', 'leaves', 'replacements'] as const
+/** What a run of the kind `busyWithFaults` adds to its slowness. */
+const BUSY_TROUBLES: readonly (readonly Feature[])[] = [
+  ['crashes'],
+  ['partitions'],
+  ['crashes', 'partitions'],
+  ['crashes', 'partitions', 'restarts'],
+  ['partitions', 'joins'],
+  ['joins', 'leaves', 'restarts'],
+  ['replacements'],
+]
 /** Under `defaults`, the nodes set no option but `dataDir`. The last two differ from `tuned` in their strategy. */
 export const CONFIGS = ['defaults', 'tuned', 'manual', 'leaseMajority'] as const
 /** The features that are options of `joinCluster`. */
 const OPTIONS = ['externalStore', 'fastFailover', 'noRejoin', 'appVersions'] as const
 const TRAFFIC = ['steady', 'none', 'bursts'] as const
 
+export const KINDS = ['usual', 'busy', 'busyWithFaults'] as const
+
+export type Kind = (typeof KINDS)[number]
 export type Operation = (typeof DEPLOYMENTS | typeof RESIZES)[number]
 export type Config = (typeof CONFIGS)[number]
 export type Traffic = (typeof TRAFFIC)[number]
-export type Feature = (typeof FEATURES | typeof LOADS | typeof LOSSES | typeof FAULTS)[number] | Operation
+export type Feature =
+  | (typeof FEATURES | typeof LOADS | typeof LOSSES | typeof FAULTS | typeof SLOWNESS)[number]
+  | 'previousRelease'
+  | Operation
 
 export interface Plan {
   readonly seed: number
+  readonly kind: Kind
   readonly isGraceful: boolean
   readonly config: Config
   readonly features: ReadonlySet<Feature>
@@ -105,6 +124,7 @@ export function drawPlan(seed: number, given?: Config): Plan {
   if (nodes < 2) for (const feature of ['sessions', 'durableSessions'] as const) features.delete(feature)
   return {
     seed,
+    kind: 'usual',
     isGraceful,
     config,
     features,
@@ -120,6 +140,23 @@ export function drawPlan(seed: number, given?: Config): Plan {
     diskMs: pick(random, isGraceful ? [0, 0, 0, 2, 10, 30] : [0, 2, 10, 30]),
     freezeTolerant: config === 'defaults' ? 0 : pick(random, [0, 0, 2, Number.POSITIVE_INFINITY]),
   }
+}
+
+/** A run with default settings, in which loops block and links are slow. The application has no fault of its own. */
+export function drawBusyPlan(seed: number, kind: Exclude<Kind, 'usual'>): Plan {
+  // Seeds of this form are not graceful, and lose no holders.
+  const usual = drawPlan(3 * seed + 2, 'defaults')
+  const random = createRandom(~seed)
+  const features = new Set([
+    // A rollout of versions would need the long quiet period.
+    ...FEATURES.filter((feature) => usual.features.has(feature) && feature !== 'versions'),
+    'locks' as const,
+    ...pick(random, [SLOWNESS, SLOWNESS, ['blockedLoops'], ['slowLinks']] as const),
+    ...(kind === 'busy' ? [] : pick(random, BUSY_TROUBLES)),
+    ...(kind !== 'busy' && seed % 3 === 0 ? (['previousRelease', 'restarts'] as const) : []),
+  ])
+  const [nodes, gateways] = [pick(random, [2, 3, 3, 3, 4, 5]), Math.min(usual.gateways, 1)]
+  return { ...usual, seed, kind, features, nodes, gateways }
 }
 
 function subset(random: Random, all: readonly Feature[], share: number): Feature[] {
@@ -143,7 +180,7 @@ function drawFaults(random: Random): Feature[] {
 
 export function describePlan(plan: Plan): string {
   const { seed, isGraceful, features, traffic, nodes, shards, entities, latencyMs, diskMs } = plan
-  return `Seed ${seed}${isGraceful ? ' (graceful)' : ''}: ${plan.config}, ${nodes} nodes (${Math.min(nodes, plan.freezeTolerant)} tolerate freezes), ${plan.gateways} gateways, ${shards} shards, ${entities} entities, latency up to ${latencyMs} ms, disks up to ${diskMs} ms
+  return `Seed ${seed} (${isGraceful ? 'graceful' : plan.kind}): ${plan.config}, ${nodes} nodes (${Math.min(nodes, plan.freezeTolerant)} tolerate freezes), ${plan.gateways} gateways, ${shards} shards, ${entities} entities, latency up to ${latencyMs} ms, disks up to ${diskMs} ms
 Features: ${[...features].join(', ')}
 Traffic: ${traffic.join(', ')}`
 }

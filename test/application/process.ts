@@ -23,12 +23,16 @@ export class Process {
   /** Its shutdown does not wait for its own calls. */
   abandonsCalls = false
   isCrashed = false
+  /** It runs the previous release of skein. */
+  isOld = false
   /** Its machine was lost, together with the disk. */
   isLost = false
   endMs: number | undefined
   /** Set during a pause, and resolved at its end. */
   paused: Promise<void> | undefined
   readonly pauseEndsMs: number[] = []
+  /** When its event loop last resumed after a block. */
+  blockEndMs = Number.NEGATIVE_INFINITY
 
   /** The client and the gateways have no disk. */
   constructor(

@@ -1,4 +1,5 @@
 /** Runs one seed: calls, faults and deployments at once, then a quiet period, then the checks. */
+import { makeBusy } from './busy.js'
 import { checkCalls } from './check-calls.js'
 import { checkDelays } from './check-delays.js'
 import { checkReports } from './check-reports.js'
@@ -11,24 +12,25 @@ import { Fleet } from './fleet.js'
 import type { History } from './history.js'
 import { loseHolders } from './lost-holders.js'
 import { DEPLOYMENTS, type Plan, RESIZES } from './plan.js'
+import { usePreviousRelease } from './previous-release.js'
 import { Workload } from './workload.js'
 import { MONTH_MS, World } from './world.js'
 
 const ACTIVE_MIN_MS = 90_000
 const ACTIVE_MAX_MS = 7_200_000
-const QUIET_MS = 13 * 60_000
 
 /** `print` receives a line for each call, handler and log message. */
 export async function runApplication(plan: Plan, print?: (line: string) => void): Promise<History> {
   const world = new World(plan, print)
   const fleet = new Fleet(world)
   try {
+    if (world.has('previousRelease')) world.previous = await usePreviousRelease()
     await exercise(world, fleet)
     await checkFinalState(world, fleet)
     checkCalls(world.history)
     checkDelays(world)
     await checkReports(world)
-    await checkRestarts(world, fleet)
+    if (plan.kind !== 'busy') await checkRestarts(world, fleet)
   } catch (error) {
     world.history.violate('the run completes', (error as Error).stack ?? String(error))
   }
@@ -41,7 +43,7 @@ export async function runApplication(plan: Plan, print?: (line: string) => void)
 async function exercise(world: World, fleet: Fleet): Promise<void> {
   const [calls, faults, deployments] = [world.choices.fork(), world.choices.fork(), world.choices.fork()]
   await fleet.form()
-  const { test, history } = world
+  const { test, history, quietMs, isBusy } = world
   const workload = new Workload(world, fleet, calls)
   const deployer = new Deployer(world, fleet, workload, deployments)
   const disturb = async () => {
@@ -55,8 +57,12 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
     if (world.has('lostMachine')) await loseMachine(world, fleet, faults.fork())
     await Promise.all([
       injectFaults(world, fleet, workload, faults),
-      deployer.run(DEPLOYMENTS, deployments.between(2, 4)),
+      isBusy
+        ? deployer.run([...DEPLOYMENTS, ...RESIZES], 1)
+        : deployer.run(DEPLOYMENTS, deployments.between(2, 4)),
+      isBusy && makeBusy(world, fleet, workload, faults.fork()),
     ])
+    if (isBusy) return deployer.completeUpgrade()
     while (history.had(['fault', 'slow'], test.nowMs, test.nowMs)) await test.sleep(1000)
     if (deployments.chance(0.5)) workload.sweep()
     await deployer.run(RESIZES, deployments.between(1, 2))
@@ -64,7 +70,7 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
   const disturbances = Promise.all([
     disturb(),
     world.has('dateSteps') && stepDate(world, world.choices.fork()),
-    test.sleep(ACTIVE_MIN_MS),
+    isBusy || test.sleep(ACTIVE_MIN_MS),
   ]).finally(() => {
     world.isActive = false
     world.quietBegan.resolve()
@@ -73,8 +79,8 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
     timeoutMs: ACTIVE_MAX_MS,
   })
   history.note('the quiet period begins')
-  await test.advance(QUIET_MS / 3)
+  await test.advance(quietMs / 3)
   // The last message has been handled by now, so this reaches the most distant alarm.
   if (world.has('dateSteps')) await test.advanceDate(MONTH_MS)
-  await test.advance((2 * QUIET_MS) / 3)
+  await test.advance((2 * quietMs) / 3)
 }

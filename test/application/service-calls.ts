@@ -10,6 +10,7 @@ import type { Choices, World } from './world.js'
 export type Action = (isInBurst: boolean) => unknown
 
 const CONTENDED_LOCKS = 8
+const REQUEST_TIMEOUT_MS = 10_000
 
 export function drawOptions(choices: Choices) {
   return { timeoutMs: choices.oneOf([2000, 10_000, 60_000]), idempotent: choices.chance(0.3) }
@@ -103,8 +104,9 @@ function holdLock({ history, test, lockFences }: World, from: Process, number: n
 
 /** Only a member that has begun to stop may stay silent. */
 function askAll({ history, processes }: World, from: Process) {
-  return history.call('requestAll', from, census.topic, async ({ id }) => {
-    const { silent } = await from.node!.requestAll(census, id).collect()
+  return history.call('requestAll', from, census.topic, async (call) => {
+    call.timeoutMs = REQUEST_TIMEOUT_MS
+    const { silent } = await from.node!.requestAll(census, call.id).collect()
     for (const { member, error } of silent)
       if (processes.some(({ node, stopMs }) => node?.self.uid === member.uid && stopMs === undefined))
         throw error

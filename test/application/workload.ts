@@ -180,7 +180,13 @@ export class Workload {
     return {
       alarmAfterMs:
         isEntity && world.has('alarms') && choices.chance(0.3)
-          ? choices.oneOf([0, 0, 500, 8000, world.has('dateSteps') ? MONTH_MS : 90_000])
+          ? choices.oneOf([
+              0,
+              0,
+              500,
+              8000,
+              world.has('dateSteps') ? MONTH_MS : world.isBusy ? 30_000 : 90_000,
+            ])
           : undefined,
       nested:
         world.has('nestedCalls') && later.length > 0 && choices.chance(0.2)

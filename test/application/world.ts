@@ -2,10 +2,11 @@
 
 import { Deferred } from '../../src/base/time/deferred.js'
 import { createRandom, forkRandom, type Random, randomInteger } from '../../src/base/time/random.js'
-import type { Address } from '../../src/node/index.js'
+import type { Address, UnitContext } from '../../src/node/index.js'
 import type { TestCluster } from '../../src/node/subpaths/testing.js'
 import { History } from './history.js'
 import type { Feature, Plan } from './plan.js'
+import type { PreviousRelease } from './previous-release.js'
 import type { Process } from './process.js'
 
 /** A stream of random choices. Faults have their own, so that a change in the handlers does not shift them. */
@@ -51,12 +52,14 @@ export class World {
   readonly checkedOwners = new Set<string>()
   /** The highest fencing token of each lock. */
   readonly lockFences = new Map<string, number>()
-  /** The highest fencing token under which a handler of each unit has run. */
-  readonly unitFences = new Map<string, number>()
+  /** The handler of each unit that has run under the highest fencing token. */
+  readonly unitOwners = new Map<string, { readonly by: Process; readonly context: UnitContext }>()
   /** The holders of the lock for which all members compete, and their signals. */
   readonly lockHolders = new Map<Process, AbortSignal>()
   /** When each link that is cut at present was cut, by `linkKey`. */
   readonly cutsMs = new Map<string, number>()
+  /** Set if some members run it. */
+  previous: PreviousRelease | undefined
   /** How long the application's database takes at present. */
   databaseMs = 0
   /** False once the quiet period has begun. */
@@ -74,6 +77,16 @@ export class World {
     this.expectsSilence = plan.isGraceful
     this.history = new History(() => this.test?.nowMs ?? 0, print)
     this.choices = new Choices(createRandom(plan.seed)).fork()
+  }
+
+  /** A busy run is short. Its faults and operations follow each other closely, so that they meet the slowness. */
+  get isBusy(): boolean {
+    return this.plan.kind !== 'usual'
+  }
+
+  /** How long the cluster rests before the final checks. Rebalancing across versions alone waits five minutes. */
+  get quietMs(): number {
+    return this.isBusy ? 130_000 : 13 * 60_000
   }
 
   has(feature: Feature): boolean {

@@ -54,6 +54,8 @@ export function exitProcess(node: Cluster): void {
 }
 
 export class TestProcess {
+  /** Only skein's own tests replace it, to start nodes of the previous release. */
+  static joinOf = (_test: TestCluster) => joinWithDependencies
   readonly machine: TestMachine
   readonly options: TestNodeOptions
   /** It is among its own seeds. */
@@ -134,7 +136,7 @@ export class TestProcess {
         this.#onNodeCreated(node)
         faults.listen((fault) => node.reportStorageFault(fault))
       }
-      const node = await joinWithDependencies(
+      const node = await TestProcess.joinOf(world.test)(
         this.#joinOptions(world, contacts),
         membersStore,
         onCreated,
