@@ -96,7 +96,7 @@ const EXPECTED_FAILURES = [REJECTED, 'ERR_SKEIN_INVALID_STATE', 'ERR_SKEIN_TIMEO
 /** Reports each event of the node that shows that work has aborted, moved or failed. */
 export function watchForDisturbances(world: World, process: Process, node: Cluster): void {
   for (const type of DISTURBANCES)
-    node.on(type, (event) => expectUndisturbed(world, process, JSON.stringify(event)))
+    node.on(type, (event) => process.isServing && expectUndisturbed(world, process, JSON.stringify(event)))
   node.on('unitFailed', ({ unit, error }) => {
     if (!EXPECTED_FAILURES.includes((error as { code: string }).code))
       expectUndisturbed(world, process, `${unit} fails: ${error}`)

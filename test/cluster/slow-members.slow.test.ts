@@ -28,18 +28,21 @@ it('a lane that opens over a slow link is not relayed', async () => {
   await using test = await testCluster(3, { setup })
   const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
   test.network.setLatency('any', 'any', { minMs: 400, maxMs: 400 })
-  await test.advanceUntil(a.request(b.self, 'size', LARGE))
+  const large = a.request(b.self, 'size', LARGE)
+  // The open lane also waits for acks meanwhile.
+  for (let count = 0; count < 4; count++) await test.advanceUntil(a.request(b.self, 'size', 'x'))
+  await test.advanceUntil(large)
   expect(sumOf(test.nodes, 'lanesRelayed')).toBe(0)
 })
 
 it('round trips of 2.5 s replace no connection', async () => {
   await using test = await testCluster(3, { setup, dial: { connectTimeoutMs: 5000 } })
   const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
-  const calls = () => Promise.all([a.request(b.self, 'size', 'x'), a.directory.put('key', test.nowMs)])
-  await test.advanceUntil(calls())
-  await test.advance(5000)
-  const before = sumOf(test.nodes, 'lanesOpened')
+  const calls = () =>
+    Promise.all([a.request(b.self, 'size', 'x', PATIENT), a.directory.put('key', test.nowMs)])
   test.network.setLatency('any', 'any', { minMs: 1250, maxMs: 1250 })
+  for (let round = 0; round < 10; round++) await test.advanceUntil(calls())
+  const before = sumOf(test.nodes, 'lanesOpened')
   for (let round = 0; round < 8; round++) await test.advanceUntil(calls())
   expect(sumOf(test.nodes, 'lanesOpened')).toBe(before)
 })

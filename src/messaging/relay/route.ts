@@ -90,13 +90,14 @@ export class Route {
   }
 
   /**
-   * True if the silent lanes are still opening, and no dial has failed. That takes more round trips than a search,
-   * so a slow link would always lose the race.
+   * True if the lane that has been silent longest is still opening, and no dial has failed. That takes more round
+   * trips than a search, so a slow link would always lose the race.
    */
   private get isOpening(): boolean {
     const { gatedUntilMs, failures } = this.link.association
     const hasFailed = failures > 0 || gatedUntilMs !== undefined || this.isRelayed
-    return !hasFailed && !this.silentLanes.some(({ isOpen }) => isOpen)
+    const isLongest = (lane: Lane<Topic>) => this.silentTicksByLane[indexOf(lane)] === this.silentTicks
+    return !hasFailed && !this.lanes.some((lane) => lane.isOpen && isLongest(lane))
   }
 
   /**

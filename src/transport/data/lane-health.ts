@@ -98,7 +98,7 @@ export class LaneHealth<T, C> {
     const { progress } = lane
     progress.onQuietTick(lane.isOpen, this.ports.hasLagged(association))
     const { redialTicks } = DATA_LIMITS
-    if (progress.quietTicks <= redialTicks) progress.owesRedial = progress.quietTicks === redialTicks
+    if (progress.openTicks <= redialTicks) progress.owesRedial = progress.openTicks === redialTicks
     progress.owesRedial &&= lane.isOpen
     if (progress.owesRedial) this.redialIfRoom(association, lane)
     if (progress.quietTicks < DATA_LIMITS.stallTicks) return

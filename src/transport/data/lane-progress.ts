@@ -15,6 +15,8 @@ export class LaneProgress {
   stall: StallCause | undefined
   /** The ticks for which data has waited since the last ack frame. */
   quietTicks = 0
+  /** Those of them on an open socket. A redial is due by these, so that a slow one does not cause the next. */
+  openTicks = 0
   /** Those of them in which the event loop of either end has lagged. */
   private laggedTicks = 0
   /** The `ack` and `resume` frames received, including repeated ones. */
@@ -41,10 +43,12 @@ export class LaneProgress {
       this.hasResumedPromptly = false
       this.closedTicks = 0
       this.laggedTicks = 0
+      this.openTicks = 0
       this.ackedAtQuietStart = this.outbox.ackedPosition
     }
     this.quietTicks += 1
-    if (!isOpen) this.closedTicks += 1
+    if (isOpen) this.openTicks += 1
+    else this.closedTicks += 1
     if (hasLagged) this.laggedTicks += 1
   }
 
@@ -52,6 +56,7 @@ export class LaneProgress {
   onResumed(): void {
     this.hasResumedPromptly ||= this.closedTicks <= 1
     this.closedTicks = 0
+    if (this.openTicks < DATA_LIMITS.redialTicks) this.openTicks = 0
   }
 
   /** If the `resume` shows that those responses are missing, this end continues the peer's count. */
@@ -59,7 +64,7 @@ export class LaneProgress {
     if (this.outbox.ackedPosition < this.peerWaitedFor) {
       while (this.quietTicks < DATA_LIMITS.redialTicks) this.onQuietTick(true)
       this.hasResumedPromptly = true
-      this.owesRedial = true
+      this.openTicks = 0
     }
     this.peerWaitedFor = 0
   }
