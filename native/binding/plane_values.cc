@@ -116,7 +116,8 @@ std::vector<core::Uid> UidsOf(const Napi::Value& array) {
 }
 
 core::PingPlan PingPlanOf(const Napi::Object& object) {
-  return {UidsOf(FieldOf(object, "witnesses")), CountOf(object, "delayMs"), CountOf(object, "intervalMs")};
+  return {UidsOf(FieldOf(object, "witnesses")), CountOf(object, "delayMs"), CountOf(object, "intervalMs"),
+          CountOf(object, "echoMs")};
 }
 
 Napi::Array EchoesToValue(Napi::Env env, const std::vector<core::EchoAges>& echoes) {

@@ -99,6 +99,7 @@ struct PingPlan {
   std::vector<Uid> witnesses;
   uint32_t delay_ms = 0;
   uint32_t interval_ms = 0;
+  uint32_t echo_ms = 0;
 };
 
 struct EchoAges {

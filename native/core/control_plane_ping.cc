@@ -44,7 +44,7 @@ void ControlPlane::OnPong(Connection& connection, uint64_t now_us) {
   const uint64_t sent_us = std::exchange(connection.pinged_us, 0);
   if (pair == nullptr || sent_us == 0) return;
   // Safety: a run begins at an arrival. The ping may have been under way during a silence that the witness reported.
-  if (pair->echoed_us == 0 || now_us >= pair->echoed_us + uint64_t{limits::kEchoMs} * 1000) pair->run_since_us = now_us;
+  if (pair->echoed_us == 0 || now_us >= pair->echoed_us + uint64_t{pings_.echo_ms} * 1000) pair->run_since_us = now_us;
   pair->echoed_us = sent_us;
 }
 

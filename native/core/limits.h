@@ -49,7 +49,6 @@ inline constexpr uint16_t kProtocolVersionMin = 2;
 inline constexpr uint16_t kProtocolVersionMax = 2;
 
 // Timing.
-inline constexpr uint32_t kEchoMs = 4600;           // `ECHO_MS` in src/transport/echoes.ts
 inline constexpr uint32_t kLatenessMinMs = 10;     // timer lag below this is normal
 inline constexpr uint32_t kSharedLatenessPeersMin = 3;  // peers needed for the shared-lateness rule
 inline constexpr uint32_t kSharedLatenessPercentMin = 75;  // half could be an even partition

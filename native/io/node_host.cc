@@ -253,64 +253,65 @@ void NodeHost::Run(const Command& command, uint64_t now_us) {
     if (plane_ != nullptr) plane_->Close(now_us);
     return;
   }
-  const auto uncounted = core::kOverheadBytes + command.bytes.size();
-  if (plane_ != nullptr) {
-    switch (command.kind) {
-      case CommandKind::kConnect:
-        plane_->Connect(command.address, command.uid, now_us);
-        break;
-      case CommandKind::kDisconnect:
-        plane_->Disconnect(command.address, now_us);
-        break;
-      case CommandKind::kSend:
-        plane_->Send(command.uid, command.bytes, now_us);
-        break;
-      case CommandKind::kWatch:
-        plane_->Watch(command.uid, command.address, now_us);
-        break;
-      case CommandKind::kSetHeartbeat:
-        plane_->SetHeartbeat(command.heartbeat, now_us);
-        break;
-      case CommandKind::kRecordBeats:
-        plane_->RecordBeats(command.on);
-        break;
-      case CommandKind::kPlanPings:
-        plane_->PlanPings(command.pings, now_us);
-        break;
-      case CommandKind::kUnwatch:
-        plane_->Unwatch(command.uid, now_us);
-        break;
-      case CommandKind::kProbe:
-        plane_->Probe(command.uid, command.address, now_us);
-        break;
-      case CommandKind::kQuarantine:
-        plane_->Quarantine(command.uid, command.reason, now_us);
-        break;
-      case CommandKind::kOpenLane:
-        plane_->OpenLane(command.uid, command.lane, command.dial, now_us, command.address);
-        break;
-      case CommandKind::kSample:
-        sample_name_.assign(command.bytes.begin(), command.bytes.end());
-        plane_->OpenLane(0, core::Lane::kOrdinary, command.dial, now_us, command.address);
-        sample_name_.clear();
-        break;
-      case CommandKind::kNoteAwaited:
-        plane_->NoteAwaited(command.address, now_us);
-        break;
-      case CommandKind::kSetServerName: {
-        const std::pair key{command.address.host, command.address.port};
-        server_names_[key].assign(command.bytes.begin(), command.bytes.end());
-        if (command.bytes.empty()) server_names_.erase(key);
-        break;
-      }
-      case CommandKind::kStart:
-      case CommandKind::kClose:
-        break;
-    }
-  }
+  if (plane_ != nullptr) RunOnPlane(command, now_us);
   // From here on the socket's own queue counts it.
   if (command.backlog != nullptr) {
-    command.backlog->queued_bytes.fetch_sub(uncounted, std::memory_order_relaxed);
+    command.backlog->queued_bytes.fetch_sub(core::kOverheadBytes + command.bytes.size(), std::memory_order_relaxed);
+  }
+}
+
+void NodeHost::RunOnPlane(const Command& command, uint64_t now_us) {
+  switch (command.kind) {
+    case CommandKind::kConnect:
+      plane_->Connect(command.address, command.uid, now_us);
+      break;
+    case CommandKind::kDisconnect:
+      plane_->Disconnect(command.address, now_us);
+      break;
+    case CommandKind::kSend:
+      plane_->Send(command.uid, command.bytes, now_us);
+      break;
+    case CommandKind::kWatch:
+      plane_->Watch(command.uid, command.address, now_us);
+      break;
+    case CommandKind::kSetHeartbeat:
+      plane_->SetHeartbeat(command.heartbeat, now_us);
+      break;
+    case CommandKind::kRecordBeats:
+      plane_->RecordBeats(command.on);
+      break;
+    case CommandKind::kPlanPings:
+      plane_->PlanPings(command.pings, now_us);
+      break;
+    case CommandKind::kUnwatch:
+      plane_->Unwatch(command.uid, now_us);
+      break;
+    case CommandKind::kProbe:
+      plane_->Probe(command.uid, command.address, now_us);
+      break;
+    case CommandKind::kQuarantine:
+      plane_->Quarantine(command.uid, command.reason, now_us);
+      break;
+    case CommandKind::kOpenLane:
+      plane_->OpenLane(command.uid, command.lane, command.dial, now_us, command.address);
+      break;
+    case CommandKind::kSample:
+      sample_name_.assign(command.bytes.begin(), command.bytes.end());
+      plane_->OpenLane(0, core::Lane::kOrdinary, command.dial, now_us, command.address);
+      sample_name_.clear();
+      break;
+    case CommandKind::kNoteAwaited:
+      plane_->NoteAwaited(command.address, now_us);
+      break;
+    case CommandKind::kSetServerName: {
+      const std::pair key{command.address.host, command.address.port};
+      server_names_[key].assign(command.bytes.begin(), command.bytes.end());
+      if (command.bytes.empty()) server_names_.erase(key);
+      break;
+    }
+    case CommandKind::kStart:
+    case CommandKind::kClose:
+      break;
   }
 }
 

@@ -164,6 +164,7 @@ class NodeHost final : public core::Effects,
   uint64_t Begin();
   void Touch();
   void Run(const Command& command, uint64_t now_us);
+  void RunOnPlane(const Command& command, uint64_t now_us);
   void RunEarlyCommands(uint64_t now_us);
   void Listen();
   void ListenOn(const std::vector<SocketAddress>& addresses);

@@ -5,15 +5,14 @@
 import type { Uid } from '../base/address.js'
 import type { Transport } from './transport.js'
 
-/** An echo counts for this long from the sending of its ping. It must equal `kEchoMs` in `native/core/limits.h`. */
-export const ECHO_MS = 4600
-
 export interface PingPlan {
   /** Those that have a link are pinged. */
   readonly witnesses: readonly Uid[]
   /** The time until the first ping. */
   readonly delayMs: number
   readonly intervalMs: number
+  /** An echo runs out this long after the sending of its ping. It is the same in all plans. */
+  readonly echoMs: number
 }
 
 /** How long ago something happened on the links to one peer. It is infinite if it never did. */

@@ -3,16 +3,9 @@
  * witness, and converts between the node's clock and the ages that the control thread reports.
  */
 import { sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
-import { type Echoing, isEchoing } from '../../transport/echoes.js'
+import { type Echoing, isEchoing, type PingPlan } from '../../transport/echoes.js'
 import type { Transport } from '../../transport/transport.js'
 import type { LinkLayer, LinkRefs } from './link-refs.js'
-
-/** `EchoAges`, with times on the node's clock. */
-export interface Echo {
-  readonly echoedAtMs: number
-  readonly runSinceMs: number
-  readonly answeredMs: number
-}
 
 export class WitnessLinks {
   #linked: readonly UniqueAddress[] = []
@@ -29,7 +22,11 @@ export class WitnessLinks {
   }
 
   /** Pings these members from `fromMs` on, until the next call. */
-  ping(witnesses: readonly UniqueAddress[], fromMs: number, intervalMs: number): void {
+  ping(
+    witnesses: readonly UniqueAddress[],
+    fromMs: number,
+    times: Pick<PingPlan, 'intervalMs' | 'echoMs'>,
+  ): void {
     const former = this.#linked
     this.#linked = witnesses
     for (const { address } of former)
@@ -37,11 +34,11 @@ export class WitnessLinks {
     for (const { uid, address } of witnesses)
       if (!former.some((one) => one.uid === uid)) this.links.connect(address, uid)
     const delayMs = Math.max(0, Math.ceil(fromMs - this.clock.nowMs()))
-    this.transport.planPings({ witnesses: witnesses.map(({ uid }) => uid), delayMs, intervalMs })
+    this.transport.planPings({ witnesses: witnesses.map(({ uid }) => uid), delayMs, ...times })
   }
 
   /** Waits for the control thread. Returns nothing once the transport has closed. */
-  read(uids: readonly Uid[]): readonly Echo[] {
+  read(uids: readonly Uid[]): readonly Record<'echoedAtMs' | 'runSinceMs' | 'answeredMs', number>[] {
     // Safety: the ages were taken between these two readings, and the process may have paused meanwhile.
     const beforeMs = this.clock.nowMs()
     const ages = this.transport.echoes(uids)

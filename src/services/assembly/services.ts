@@ -114,7 +114,7 @@ export class Services {
       given.disk && new DiskWatchdog(runtime.clock, given.disk.storage.dataDir, this.#reportFault)
     const disk = given.disk && watchdog && watchedDisk(given.disk, watchdog, runtime.clock)
     const resources = { ...given, disk }
-    const { identity, clusterName, downing, detectionMs, arbiter, onCommitted } = resources
+    const { identity, arbiter } = resources
     const storage = disk?.storage
     this.#storage = storage
     this.#nodeId = identity.nodeId
@@ -122,19 +122,13 @@ export class Services {
     const directory = new LiveDirectory(runtime, identity, storage)
     this.#arbiterAccess = arbiter && this.#watchArbiter(runtime, directory, arbiter)
     const authority = new Authority({
+      ...resources,
       runtime,
       directory,
-      clusterName,
-      downing,
       storage,
       formerNodeIds: () => this.#formerNodeIds,
       mayForget: resources.mayForget ?? true,
-      arbiter,
       arbiterObserver: this.#arbiterAccess,
-      failoverAfterMs: resources.failoverAfterMs,
-      maxLoopStallMs: resources.maxLoopStallMs,
-      detectionMs,
-      onCommitted,
     })
     // The coordinator has just assigned the unit, and has a lane to every member for their leases.
     directory.hubOf = (key) =>

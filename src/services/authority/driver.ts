@@ -17,7 +17,7 @@ import type { AuthorityMachine } from './protocol/machine.js'
 import type { ArbiterResult, AuthorityEffect, AuthorityInput, VoterState } from './protocol/machine-io.js'
 import type { Grant, Message } from './protocol/messages.js'
 import { type AuthorityRecord, holdersOf, type Voter } from './protocol/record.js'
-import { arbiterTimeoutMs } from './protocol/timing.js'
+import { arbiterTimeoutMs, ECHO_MS } from './protocol/timing.js'
 import type { QuorumIndex } from './quorum-index.js'
 
 /** Each can change the coordinator or the voters. */
@@ -164,7 +164,9 @@ export class AuthorityDriver {
         this.#replies.get(effect.ticket)?.(effect.status && encode(effect.status))
         return void this.#replies.delete(effect.ticket)
       case 'ping':
-        return this.parts.runtime.witnessLinks()?.ping(effect.witnesses, effect.fromMs, effect.intervalMs)
+        return this.parts.runtime
+          .witnessLinks()
+          ?.ping(effect.witnesses, effect.fromMs, { intervalMs: effect.intervalMs, echoMs: ECHO_MS })
       case 'store':
         // The storage reports its own faults.
         this.#writing = this.parts.store(effect.state).then(

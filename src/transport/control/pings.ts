@@ -5,14 +5,14 @@
 import type { Uid } from '../../base/address.js'
 import { Deadline } from '../../base/time/deadlines.js'
 import { encodeFrame, FrameKind } from '../../wire/frame.js'
-import { ECHO_MS, type EchoAges, type PingPlan } from '../echoes.js'
+import type { EchoAges, PingPlan } from '../echoes.js'
 import { CONTROL_LINK_LIMITS } from '../limits.js'
 import type { Connection } from './connection.js'
 import { PeerRecord, type PeerTable } from './peers.js'
 import type { PlaneContext } from './plane-context.js'
 
 export class Pings {
-  #plan: PingPlan = { witnesses: [], delayMs: 0, intervalMs: 0 }
+  #plan: PingPlan = { witnesses: [], delayMs: 0, intervalMs: 0, echoMs: 0 }
   readonly #deadline = new Deadline(() => this.#ping())
 
   constructor(
@@ -40,7 +40,7 @@ export class Pings {
     if (connection.phase !== 'linked' || sentAtMs === undefined) return
     connection.pingedAtMs = undefined
     // Safety: a run begins at an arrival. The ping may have been under way during a silence that the witness reported.
-    if (nowMs >= peer.echoedAtMs + ECHO_MS) peer.runSinceMs = nowMs
+    if (nowMs >= peer.echoedAtMs + this.#plan.echoMs) peer.runSinceMs = nowMs
     peer.echoedAtMs = sentAtMs
   }
 

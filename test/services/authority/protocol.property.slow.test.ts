@@ -27,7 +27,7 @@ import {
   compareRecords,
   holdersOf,
 } from '../../../src/services/authority/protocol/record.js'
-import { ECHO_MS } from '../../../src/transport/echoes.js'
+import { ECHO_MS } from '../../../src/services/authority/protocol/timing.js'
 import { uidOf } from '../../support/members.js'
 
 const LEASE_MS = 1000

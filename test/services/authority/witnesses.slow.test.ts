@@ -32,7 +32,7 @@ async function holding(count: number, options: (index: number) => TestClusterOpt
   }
 }
 
-async function block(test: TestCluster, nodes: readonly Cluster[], ms: number): Promise<void> {
+async function block(test: TestCluster<1>, nodes: readonly Cluster[], ms: number): Promise<void> {
   for (const { self } of nodes) test.network.blockLoop(self.address)
   await test.advance(ms)
   for (const { self } of nodes) test.network.unblockLoop(self.address)

@@ -13,7 +13,7 @@ test.each(['stalls', 'hears nothing'])(
     const held = await run.lock(c)
     if (fault === 'stalls') run.test.network.blockLoop(a.self.address)
     else run.test.cut([b, c], a, { oneWay: true })
-    await run.test.advance(4000)
+    await run.test.advance(9000)
     expect(held.signal.aborted).toBe(false)
     expect(run.expired.filter((nodeId) => nodeId !== 'node-0')).toEqual([])
     expect(c.explain().authority?.coordinator).toBe(b.self.uid)
@@ -50,5 +50,6 @@ test('the first grant of a new coordinator does not wait for its stalled predece
   await cluster.advanceUntil(b.lock('held'))
   await cluster.advance(1000)
   cluster.network.blockLoop(a.self.address)
-  expect(await cluster.advanceUntil(c.lock('free'), { timeoutMs: 4000 })).toMatchObject({ name: 'free' })
+  // R3: it keeps its role for 7.5 s.
+  expect(await cluster.advanceUntil(c.lock('free'), { timeoutMs: 8000 })).toMatchObject({ name: 'free' })
 })

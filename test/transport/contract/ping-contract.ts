@@ -1,6 +1,6 @@
 /** The pings of a lease holder, and the echoes of its witnesses (W2). */
 import { describe, expect, it } from 'vitest'
-import { ECHO_MS, type Echoing } from '../../../src/transport/echoes.js'
+import type { Echoing } from '../../../src/transport/echoes.js'
 import { encodeFrame, FrameKind } from '../../../src/wire/frame.js'
 import { FakePeer } from './fake-peer.js'
 import { freshUid, isLinked, type Node, startNode } from './harness.js'
@@ -17,7 +17,12 @@ export function pingContract(context: ContractContext): void {
       const [holder, witness] = [await startNode(harness, open), await startNode(harness, open)]
       holder.transport.connect(witness.address, witness.uid)
       await harness.waitFor(() => isLinked(holder, witness.uid), 'the link')
-      const plan = { witnesses: [freshUid(), witness.uid], delayMs: 3_600_000, intervalMs: 20 }
+      const plan = {
+        witnesses: [freshUid(), witness.uid],
+        delayMs: 3_600_000,
+        intervalMs: 20,
+        echoMs: 3_600_000,
+      }
       echoing(holder).planPings(plan)
       await harness.advance(100)
       expect(agesAt(witness, holder.uid)).toEqual({ echoedMs: NEVER, runMs: NEVER, answeredMs: NEVER })
@@ -38,7 +43,7 @@ export function pingContract(context: ContractContext): void {
       const uid = freshUid()
       const peer = await FakePeer.dial(harness, node.address, { uid })
       await harness.waitFor(() => isLinked(node, uid), 'the link')
-      echoing(node).planPings({ witnesses: [uid], delayMs: 0, intervalMs: 20 })
+      echoing(node).planPings({ witnesses: [uid], delayMs: 0, intervalMs: 20, echoMs: 100 })
       const echoAfter = async (pings: number, delayMs: number) => {
         await harness.waitFor(() => peer.count(FrameKind.ping) >= pings, 'a ping')
         await harness.advance(delayMs)
@@ -49,8 +54,8 @@ export function pingContract(context: ContractContext): void {
         expect(echoedMs - runMs).toBeGreaterThan(delayMs / 2)
       }
       await echoAfter(1, 200)
-      // Only virtual time can afford the gap that breaks a run.
-      if (harness.timeoutFactor === 1) await echoAfter(2, ECHO_MS)
+      // The first echo has run out, so the second begins another run.
+      await echoAfter(2, 200)
     })
   })
 }

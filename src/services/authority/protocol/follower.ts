@@ -5,14 +5,13 @@
  */
 import type { Uid } from '../../../base/address.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
-import { ECHO_MS } from '../../../transport/echoes.js'
 import type { Acceptor } from './acceptor.js'
 import { HeldLease } from './held-lease.js'
 import type { AuthoritySettings, Emit, View } from './machine-io.js'
 import type { Accept, Call, Grant, Prepare, Status, Wait } from './messages.js'
 import { type AuthorityRecord, allVoters, compareRecords, holdersOf, stampOf } from './record.js'
 import { patchOf } from './record-patch.js'
-import { expiryMs, pingAfterMs, pingIntervalMs, renewalMs } from './timing.js'
+import { ECHO_MS, expiryMs, pingAfterMs, pingIntervalMs, renewalMs } from './timing.js'
 import { isNeededWitness, witnessedAtMs } from './witnesses.js'
 
 export class Follower {

@@ -4,11 +4,10 @@
  * when it ends. After a process pause, work is first only suspended (`awaitRenewal`). Rule numbers refer to
  * docs/internals/rules.md.
  */
-import { ECHO_MS } from '../../../transport/echoes.js'
 import type { Emit } from './machine-io.js'
 import type { Grant } from './messages.js'
 import type { Witnesses } from './record.js'
-import { pingAfterMs, RENEWAL_TIMEOUT_MS } from './timing.js'
+import { ECHO_MS, pingAfterMs, RENEWAL_TIMEOUT_MS } from './timing.js'
 
 /** Speed: reading the echoes waits for the control thread, so it is done only when the last one is this old. */
 const REREAD_MS = ECHO_MS / 5

@@ -4,12 +4,20 @@
  */
 
 import type { Uid, UniqueAddress } from '../../../base/address.js'
-import type { Echo } from '../../../cluster/lifecycle/witness-links.js'
 import type { FormationFacts } from '../../../membership/founding/formation-facts.js'
 import type { ClusterState } from '../../../membership/model/model.js'
 import type { Message, Status } from './messages.js'
 import type { QuorumRule } from './quorum.js'
 import type { AuthorityRecord, TableCopies } from './record.js'
+
+/** W2: what the control thread has noted of one peer. Times are on the node's clock, and infinite for never. */
+export interface Echo {
+  /** When the last ping was sent that the peer has echoed. */
+  readonly echoedAtMs: number
+  readonly runSinceMs: number
+  /** How long ago this node last echoed the peer. */
+  readonly answeredMs: number
+}
 
 /** The functions only read state of the node. */
 export interface AuthoritySettings {

@@ -1,8 +1,7 @@
 /**
- * The times of the authority protocol. Only `expiryMs` matters for safety.
+ * The times of the authority protocol. Only `expiryMs` and `ECHO_MS` matter for safety.
  * Rule numbers refer to docs/internals/rules.md.
  */
-import { ECHO_MS } from '../../../transport/echoes.js'
 
 /** A5: how often leases are renewed. */
 export const renewalMs = (leaseMs: number): number => Math.ceil(leaseMs / 10)
@@ -24,7 +23,7 @@ export function longLeaseMs(wantedMs: number, detectionMs: number): number {
  * renewals per second.
  */
 export function shortLeaseMs(detectionMs: number, members: number): number {
-  return Math.ceil(Math.max(ECHO_MS, 1.25 * detectionMs, 1000 * Math.ceil(members / 50)))
+  return Math.ceil(Math.max(4600, 1.25 * detectionMs, 1000 * Math.ceil(members / 50)))
 }
 
 /** A9: the timeout of one read or write. */
@@ -36,8 +35,12 @@ export const FAILOVER_MS_MAX = 3_600_000
 
 /**
  * R3: a coordinator keeps its precedence for this long after its last call. `limitMs` is the longest time of a lease.
+ * The bound limits how long a blocked coordinator delays the new work of the other members.
  */
-export const precedenceMs = (limitMs: number): number => Math.ceil(limitMs / 4)
+export const precedenceMs = (limitMs: number): number => Math.min(7500, Math.ceil(limitMs / 4))
+
+/** W2: an echo counts for this long from the sending of its ping. All members must agree on it. */
+export const ECHO_MS = 4600
 
 /** W2: a holder pings from this long after its last granted request. The next grant is due a renewal earlier. */
 export const pingAfterMs = (leaseMs: number): number => 3 * renewalMs(leaseMs)

@@ -6,7 +6,11 @@
  */
 
 import type { Uid } from '../../../../base/address.js'
-import { type AuthorityRecord, holdersOf } from '../../../../services/authority/protocol/record.js'
+import {
+  type AuthorityRecord,
+  holdersOf,
+  leaseLimitMs,
+} from '../../../../services/authority/protocol/record.js'
 import { countedOf, hasDisk } from '../../plan/plan.js'
 import type { SimProcess } from '../../services/process.js'
 import type { ServiceRule, SimProcesses } from '../../services/processes.js'
@@ -33,6 +37,7 @@ export class FaultsStayLocal implements ServiceRule {
   private readonly merges: HistoryMerges
   private readonly idle = new Map<string, Idle>()
   private leaseMs = 0
+  private limitMs = 0
   private history: string | undefined
   /** There is no history yet, or the majority was lost and no healthy member has had a lease since. */
   private isInterrupted = true
@@ -70,6 +75,7 @@ export class FaultsStayLocal implements ServiceRule {
 
   committed(_: SimProcess, record: AuthorityRecord): void {
     this.leaseMs = record.leaseMs
+    this.limitMs = leaseLimitMs(record)
     this.merges.committed(record)
   }
 
@@ -92,7 +98,8 @@ export class FaultsStayLocal implements ServiceRule {
       this.isInterrupted = !failures.hasMajority || !hasLease
       // While the cluster forms, no lease has to run out.
       const isForming = this.recoveredByMs === 0 && this.failed.length === 0
-      if (!isForming) this.recoveredByMs = sim.nowMs + this.recoveryMs
+      // A7b: a new history waits for as long as the lost voters could keep a lease.
+      if (!isForming) this.recoveredByMs = sim.nowMs + Math.max(this.recoveryMs, PAUSE_MAX_MS + this.limitMs)
       this.isolationAppliesFromMs = Math.max(this.recoveredByMs, sim.nowMs)
     }
     if (this.failed.length > 1) this.isolationAppliesFromMs = Math.max(this.isolationAppliesFromMs, sim.nowMs)

@@ -3,7 +3,7 @@
  * and none of its leases expires (`leasesAreRenewed`, "check 4" in messages). The first violation is thrown
  * only at the end of the run, so that it cannot hide a later safety violation. See docs/guarantees.md.
  */
-import type { AuthorityRecord } from '../../../../services/authority/protocol/record.js'
+import { type AuthorityRecord, leaseLimitMs } from '../../../../services/authority/protocol/record.js'
 import type { SimProcess } from '../../services/process.js'
 import type { ServiceRule, SimProcesses } from '../../services/processes.js'
 import type { SimNode } from '../../sim-node.js'
@@ -59,7 +59,9 @@ export class QuorumMakesProgress implements ServiceRule {
     // Units keep their owner until it is down, and under `manual` that takes an operator.
     if (record === undefined || plan.settings.strategy === 'manual') return
     if (!node.state.members.some((member) => this.processes.offersUnits(member))) return
-    const withinMs = DETECTED_WITHIN_MS + plan.settings.stableAfterMs + record.leaseMs
+    // W4: a quorum of the voters need not contain most of a sample of them.
+    const limitMs = record.witnesses?.some(({ isSample }) => isSample) ? leaseLimitMs(record) : 0
+    const withinMs = DETECTED_WITHIN_MS + Math.max(plan.settings.stableAfterMs + record.leaseMs, limitMs)
     if (sim.nowMs < sinceMs + withinMs) return
     // A stalled owner is not dead, so detection takes until `maxLoopStallMs`.
     if (
