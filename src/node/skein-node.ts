@@ -27,6 +27,7 @@ import type { Operator } from '../cluster/operator.js'
 import type { ResolvedOptions } from '../cluster/options/member-options.js'
 import { identifyDirectClaims } from '../services/assembly/claimant.js'
 import { createServices, type ServiceDisk, type Services } from '../services/assembly/services.js'
+import { CLUSTER_DATE, ClusterDate } from '../services/date/cluster-date.js'
 import type { Directory } from '../services/directory/directory.js'
 import type { KnownNode } from '../services/directory/known-node.js'
 import type { LiveDirectory } from '../services/directory/live-directory.js'
@@ -232,6 +233,7 @@ export interface NodeResources {
 export class SkeinNode extends MemberNode implements Cluster {
   readonly directory: LiveDirectory
   readonly snapshots: SnapshotStore | undefined
+  readonly [CLUSTER_DATE]: ClusterDate
   readonly #runtime: MemberRuntime
   readonly #registry: NodeRegistry
   readonly #sessions: Sessions
@@ -253,7 +255,10 @@ export class SkeinNode extends MemberNode implements Cluster {
     this.#runtime = runtime
     const { name: cluster, nodeSecret, downing } = options
     const { messageBytesMax } = options.messaging
+    const date = new ClusterDate(runtime)
+    this[CLUSTER_DATE] = date
     this.#services = createServices(runtime, {
+      date,
       identity,
       clusterName: cluster,
       downing,
@@ -277,7 +282,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     if (snapshots !== undefined)
       identifyDirectClaims(runtime, { directory, acceptsOlder: acceptOlderSnapshots })
     this.#waits = new Waits(
-      { runtime, directory, coordination, units, locks },
+      { runtime, directory, coordination, units, locks, date },
       () => this.#services.diskFault,
     )
     this.directory.onChange(contextNeutral(() => runtime.changed()))
@@ -502,7 +507,7 @@ export class SkeinNode extends MemberNode implements Cluster {
     const shortages = this.#shortages?.facts() ?? []
     const authority = this.#services.authority.facts()
     const [waits, faults, badDisks] = [this.#waits.list(), this.#waits.faults(), this.#waits.badDisks()]
-    const failingCalls = this.#waits.failingCalls()
+    const [failingCalls, wrongClocks] = [this.#waits.failingCalls(), this.#waits.wrongClocks()]
     return {
       ...explanation,
       ...(authority && { authority }),
@@ -510,6 +515,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       ...(faults.length > 0 && { faults }),
       ...(failingCalls.length > 0 && { failingCalls }),
       ...(badDisks.length > 0 && { badDisks }),
+      ...(wrongClocks.length > 0 && { wrongClocks }),
       ...(snapshots && { snapshots }),
       ...(shortages.length > 0 && { shortages }),
     }

@@ -29,6 +29,13 @@ function awaitedFromMs({ kind, startMs, handlings }: Call): number {
   return kind === 'session' ? Math.max(startMs, handlings.at(-1)?.by.readyMs ?? 0) : startMs
 }
 
+/** A member with a wrong clock can lag by the round trip of a comparison, which times out after 10 s. */
+export function checkDate({ test, history, originMs }: World, context: { id: string; now(): number }): void {
+  const aheadMs = context.now() - originMs - test.nowMs
+  if (aheadMs > 0 || aheadMs < -10_000)
+    history.violate('entities see the true date', `${context.id} at ${test.nowMs} ms is ${aheadMs} ms ahead`)
+}
+
 /** Only a graceful run has no alarm that throws. A step of the date makes an alarm late by itself. */
 export function checkAlarmDelay(world: World, ledger: string, lateMs: number): void {
   if (lateMs > PROMPT_MS && world.expectsSilence && !world.has('dateSteps') && !world.has('alarmInStart'))

@@ -11,11 +11,18 @@ export async function checkReports(world: World): Promise<void> {
   const members = world.processes.filter(({ isServing, node }) => isServing && node !== undefined)
   const expectReports = (rule: string, expected: string) => {
     for (const { name, node } of members) {
-      const { faults = [], waits, failingCalls = [], badDisks = [], snapshots } = node!.explain()
+      const {
+        faults = [],
+        waits,
+        failingCalls = [],
+        badDisks = [],
+        wrongClocks = [],
+        snapshots,
+      } = node!.explain()
       const reports = [
         ...faults.map((fault) => `${fault.reason} ${fault.name} ${fault.ids}`),
         ...failingCalls.map(({ direction, type }) => `${direction} ${type}`),
-        ...[...(waits?.listed ?? []), ...badDisks].map(({ why }) => why),
+        ...[...(waits?.listed ?? []), ...badDisks, ...wrongClocks].map(({ why }) => why),
         ...(snapshots?.fault === undefined ? [] : [snapshots.why]),
       ].join('; ')
       if (reports !== expected) history.violate(rule, `${name} reports "${reports}"`)

@@ -1,5 +1,6 @@
 /** Injects faults at random times. They may overlap each other and a deployment. Each one ends by itself. */
 import { Deferred } from '../../src/base/time/deferred.js'
+import { setClockError } from '../../src/node/test-cluster/test-process.js'
 import { CLIENT_ADDRESS, type Fleet, type Machine } from './fleet.js'
 import { FAULTS } from './plan.js'
 import type { Workload } from './workload.js'
@@ -60,13 +61,33 @@ export async function loseMachine(world: World, fleet: Fleet, choices: Choices):
 }
 
 /** Sets the wall clock forward a few times. No timeout or lease may notice that. */
-export async function stepDate({ test, history }: World, choices: Choices): Promise<void> {
+export async function stepDate(world: World, choices: Choices): Promise<void> {
+  const { test, history } = world
   for (let left = choices.between(1, 3); left > 0; left--) {
     await test.sleep(choices.between(1, 30_000))
     const stepMs = choices.oneOf([5000, 120_000, MONTH_MS])
     history.note(`the date advances by ${stepMs} ms`)
-    await test.advanceDate(stepMs)
+    await world.advanceDate(stepMs)
   }
+}
+
+/**
+ * Sets one machine's wall clock wrong, also for its next processes. That excuses no failure and no delay. It ends
+ * early if no other member serves, because a member that is alone follows its own clock.
+ */
+export async function setWrongClock(world: World, fleet: Fleet, choices: Choices): Promise<void> {
+  await world.test.sleep(choices.between(1, 20_000))
+  const machine = choices.oneOf(fleet.machines)
+  const isAlone = () => !fleet.machines.some((other) => other !== machine && other.process.isServing)
+  const setError = (aheadMs: number) => {
+    world.history.note(`the clock of ${machine.nodeId} is ${aheadMs} ms ahead`)
+    machine.clockErrorMs = aheadMs
+    setClockError(machine.node, aheadMs)
+  }
+  if (isAlone()) return
+  setError(choices.oneOf([-MONTH_MS, -60_000, 5000, 3_600_000]))
+  await world.until(isAlone, choices.oneOf([2000, 30_000, 90_000]))
+  setError(0)
 }
 
 const onEachVictim = (inject: (machine: Machine, fault: Fault) => Promise<void>) => (fault: Fault) =>

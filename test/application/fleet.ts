@@ -11,7 +11,7 @@ import {
   manual,
 } from '../../src/node/index.js'
 import type { TestNodeOptions } from '../../src/node/subpaths/testing.js'
-import { exitProcess, ProcessClock } from '../../src/node/test-cluster/test-process.js'
+import { exitProcess, ProcessClock, setClockError } from '../../src/node/test-cluster/test-process.js'
 import { START_DATE_MS, testCluster } from '../support/test-cluster.js'
 import { virtualLease } from '../support/virtual-lease.js'
 import { watchForDisturbances } from './busy.js'
@@ -29,6 +29,7 @@ export class Machine {
   process!: Process
   node!: Cluster
   starts = 0
+  clockErrorMs = 0
   /** It was added later, and has not served yet. */
   isNew = false
   /** A fault or a deployment controls the process at present. */
@@ -189,6 +190,7 @@ export class Fleet {
       setup: async (node, test) => {
         world.test = test
         machine.node = process.node = node
+        setClockError(node, machine.clockErrorMs)
         machine.disk.attach(node, process)
         this.#listen(machine)
         node.on('memberUp', ({ member }) => member.uid === node.self.uid && onUp())

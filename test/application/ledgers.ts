@@ -10,7 +10,7 @@ import {
   type UnitRequestOptions,
 } from '../../src/node/index.js'
 import { checkFirstWrite, checkReceipt } from './check-copies.js'
-import { checkAlarmDelay } from './check-delays.js'
+import { checkAlarmDelay, checkDate } from './check-delays.js'
 import { type Call, INITIAL } from './history.js'
 import { checkOwner } from './one-owner.js'
 import type { Process } from './process.js'
@@ -173,6 +173,7 @@ class Handlers {
       if (ledger.alarm === null) return
       const { dueMs } = ledger.alarm
       world.history.observe('alarm', context.id, ledger.revision, !world.has('manualSaves'))
+      checkDate(world, context)
       if (context.now() < dueMs)
         world.history.violate(
           'no alarm fires early',
@@ -213,6 +214,7 @@ class Handlers {
   #finishWrite({ alarmAfterMs, effect }: Write, ledger: Ledger, context: ClockedEntityContext) {
     const { world } = this
     const parent = this.#revisionOf(ledger, context)
+    if (context.id !== undefined) checkDate(world, context)
     if (effect === 'delete') return this.#delete(parent, context)
     ledger.revision = world.history.revise(parent)
     const revision = world.history.revisions[ledger.revision]!

@@ -72,6 +72,7 @@ export type Traffic = (typeof TRAFFIC)[number]
 export type Feature =
   | (typeof FEATURES | typeof LOADS | typeof LOSSES | typeof FAULTS | typeof SLOWNESS)[number]
   | 'previousRelease'
+  | 'wrongClock'
   | Operation
 
 export interface Plan {
@@ -105,6 +106,7 @@ export function drawPlan(seed: number, given?: Config): Plan {
   ])
   // By number, so that each run of CI has some.
   if (seed % 6 === 1) features.add('lostHolders')
+  if (seed % 3 === 2) features.add('wrongClock')
   if (!features.has('sends')) features.add('requests')
   if (!features.has('alarms')) features.delete('alarmInStart')
   if (!features.has('sessions')) features.delete('durableSessions')
@@ -155,6 +157,8 @@ export function drawBusyPlan(seed: number, kind: Exclude<Kind, 'usual'>): Plan {
     ...(kind === 'busy' ? [] : pick(random, BUSY_TROUBLES)),
     ...(kind !== 'busy' && seed % 3 === 0 ? (['previousRelease', 'restarts'] as const) : []),
   ])
+  // `advanceDate` cannot wake the alarms of the previous release.
+  if (features.has('previousRelease')) features.delete('dateSteps')
   const [nodes, gateways] = [pick(random, [2, 3, 3, 3, 4, 5]), Math.min(usual.gateways, 1)]
   return { ...usual, seed, kind, features, nodes, gateways }
 }

@@ -7,7 +7,7 @@ import { checkRestarts } from './check-restarts.js'
 import { checkEveryMemberServes } from './check-service.js'
 import { checkFinalState } from './check-state.js'
 import { Deployer } from './deployments.js'
-import { injectFaults, loseMachine, stepDate } from './faults.js'
+import { injectFaults, loseMachine, setWrongClock, stepDate } from './faults.js'
 import { Fleet } from './fleet.js'
 import type { History } from './history.js'
 import { loseHolders } from './lost-holders.js'
@@ -70,6 +70,7 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
   const disturbances = Promise.all([
     disturb(),
     world.has('dateSteps') && stepDate(world, world.choices.fork()),
+    world.has('wrongClock') && setWrongClock(world, fleet, world.choices.fork()),
     isBusy || test.sleep(ACTIVE_MIN_MS),
   ]).finally(() => {
     world.isActive = false
@@ -81,6 +82,6 @@ async function exercise(world: World, fleet: Fleet): Promise<void> {
   history.note('the quiet period begins')
   await test.advance(quietMs / 3)
   // The last message has been handled by now, so this reaches the most distant alarm.
-  if (world.has('dateSteps')) await test.advanceDate(MONTH_MS)
+  if (world.has('dateSteps')) await world.advanceDate(MONTH_MS)
   await test.advance((2 * quietMs) / 3)
 }

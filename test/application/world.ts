@@ -4,6 +4,7 @@ import { Deferred } from '../../src/base/time/deferred.js'
 import { createRandom, forkRandom, type Random, randomInteger } from '../../src/base/time/random.js'
 import type { Address, UnitContext } from '../../src/node/index.js'
 import type { TestCluster } from '../../src/node/subpaths/testing.js'
+import { START_DATE_MS } from '../support/test-cluster.js'
 import { History } from './history.js'
 import type { Feature, Plan } from './plan.js'
 import type { PreviousRelease } from './previous-release.js'
@@ -65,6 +66,8 @@ export class World {
   /** False once the quiet period has begun. */
   isActive = true
   readonly quietBegan = new Deferred<void>()
+  /** The true date when the virtual clock was at 0. Steps of all clocks add to it. */
+  originMs = START_DATE_MS
   /** While true, every alarm throws. */
   areAlarmsBroken = false
   /** True in a graceful run, until the final checks inject their faults. */
@@ -91,6 +94,11 @@ export class World {
 
   has(feature: Feature): boolean {
     return this.plan.features.has(feature)
+  }
+
+  advanceDate(ms: number): Promise<void> {
+    this.originMs += ms
+    return this.test.advanceDate(ms)
   }
 
   /** Polls in virtual time, for at most `forMs`. */

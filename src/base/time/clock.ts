@@ -18,11 +18,6 @@ export interface ShellClock {
   /** `nowMs` without rounding, to time short computations. Virtual clocks and `systemClock` omit it. */
   preciseMs?(): number
   schedule(delayMs: number, task: () => void): Timer
-  /**
-   * Like `schedule`, but the timer also fires when the wall clock is set forward. Only a test cluster's clock
-   * has it, because Node.js does not report such a change.
-   */
-  scheduleByDate?(delayMs: number, task: () => void): Timer
   /** Undefined for a virtual clock. */
   readonly loop?: EventLoop | undefined
 }

@@ -53,6 +53,7 @@ function workFacts({
   faults = [],
   failingCalls = [],
   badDisks = [],
+  wrongClocks = [],
 }: ClusterExplanation): Fact[] {
   const pending = (authority?.pending ?? []).map(timedPendingText)
   return [
@@ -74,6 +75,7 @@ function workFacts({
     ['failing calls', faultLines(failingCalls, WAITS_LISTED_MAX)],
     ['authority', authority === undefined ? [] : [authority.why, ...pending]],
     ['bad disks', badDisks.map(({ forMs, why }) => `for ${durationText(forMs)}, ${why}`)],
+    ['wrong clocks', wrongClocks.map(({ why }) => why)],
   ]
 }
 

@@ -90,6 +90,8 @@ export interface ClusterExplanation {
   readonly failingCalls?: readonly FailingCalls[]
   /** The first 16 reachable members whose disk fails. Absent if there are none. */
   readonly badDisks?: readonly BadDisk[]
+  /** The first 16 reachable members whose wall clock is over 2 s from the cluster's date. Absent if there are none. */
+  readonly wrongClocks?: readonly Explained<{ readonly nodeId: string }>[]
   /** The state of snapshot storage. Absent without `dataDir` or `snapshots`. */
   readonly snapshots?: Explained<SnapshotFacts>
   /** Current or recent resource shortages. Absent if there are none. */

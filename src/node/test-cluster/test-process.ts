@@ -11,6 +11,7 @@ import { Deferred } from '../../base/time/deferred.js'
 import type { Clock, Timer } from '../../base/time/virtual-clock.js'
 import type { NodeSources } from '../../cluster/lifecycle/sources.js'
 import { CORE_LIMITS } from '../../membership/model/limits.js'
+import { CLUSTER_DATE } from '../../services/date/cluster-date.js'
 import { FaultFeed } from '../../services/storage/faults.js'
 import { STORAGE_LIMITS } from '../../services/storage/limits.js'
 import { type JoinOptions, joinWithDependencies } from '../join-cluster.js'
@@ -39,18 +40,21 @@ export interface TestMachine {
   readonly disk: DiskInMemory
 }
 
-const disks = new WeakMap<Cluster, DiskInMemory>()
+const processes = new WeakMap<Cluster, TestProcess>()
 
 /** The disk of a test node's machine, from its `setup` on. Only skein's own tests use it. */
 export function diskOf(node: Cluster): DiskInMemory | undefined {
-  return disks.get(node)
+  return processes.get(node)?.machine.disk
 }
-
-const exits = new WeakMap<Cluster, () => void>()
 
 /** Like `crash`, but the process runs its `exit` event first. Only skein's own tests use it. */
 export function exitProcess(node: Cluster): void {
-  exits.get(node)?.()
+  processes.get(node)?.exit()
+}
+
+/** Sets a test node's wall clock ahead of the true date, from its `setup` on. Only skein's own tests use it. */
+export function setClockError(node: Cluster, aheadMs: number): void {
+  processes.get(node)!.clockErrorMs = aheadMs
 }
 
 export class TestProcess {
@@ -64,7 +68,8 @@ export class TestProcess {
   /** Resolves when the user's `setup`, which may do real I/O, has finished, or when the join has failed. */
   readonly setUpEnded: Promise<unknown>
   /** Set before the join starts. */
-  node: Cluster | undefined
+  node: SkeinNode | undefined
+  clockErrorMs = 0
   hasJoined = false
   hasEnded = false
   isCrashed = false
@@ -104,8 +109,8 @@ export class TestProcess {
     else if (!this.#network.isPaused(this.machine.address)) this.#clock.resume()
   }
 
-  dateAdvanced(): void {
-    this.#clock.dateAdvanced()
+  dateAdvanced(ms: number): void {
+    if (!this.hasEnded) this.node?.[CLUSTER_DATE].skip(ms)
   }
 
   /** Disconnects the node, then closes it, because its user code would otherwise keep running in the test. */
@@ -116,6 +121,11 @@ export class TestProcess {
     if (this.hasEnded) return
     this.#network.crash(this.machine.address)
     void this.close()
+  }
+
+  exit(): void {
+    this.#exitStep?.()
+    this.crash()
   }
 
   async close(): Promise<void> {
@@ -140,7 +150,7 @@ export class TestProcess {
         this.#joinOptions(world, contacts),
         membersStore,
         onCreated,
-        { clock: this.#clock, sources: world.sources, atExit: this.#atExit },
+        { clock: this.#clock, sources: this.#sources(world.sources), atExit: this.#atExit },
         serviceDisk,
       )
       this.hasJoined = true
@@ -149,6 +159,12 @@ export class TestProcess {
       this.hasEnded = true
       throw error
     }
+  }
+
+  #sources(shared: NodeSources): NodeSources {
+    const { dateMs, alarmDateMs = dateMs } = shared
+    const withError = (read: () => number) => () => read() + this.clockErrorMs
+    return { ...shared, dateMs: withError(dateMs), alarmDateMs: withError(alarmDateMs) }
   }
 
   #joinOptions({ test, network, logger }: TestWorld, contacts: Contacts): JoinOptions {
@@ -177,14 +193,10 @@ export class TestProcess {
     }
   }
 
-  #onNodeCreated(node: Cluster): void {
+  #onNodeCreated(node: SkeinNode): void {
     if (this.hasEnded) throw disposedError()
     this.node = node
-    disks.set(node, this.machine.disk)
-    exits.set(node, () => {
-      this.#exitStep?.()
-      this.crash()
-    })
+    processes.set(node, this)
     node.once('closed', () => {
       this.hasEnded = true
     })
@@ -196,8 +208,6 @@ export class ProcessClock implements ShellClock {
   readonly #time: Clock
   /** The timers that expired during the pause. Undefined while the process runs. */
   #overdue: (() => void)[] | undefined
-  /** For each pending timer of `scheduleByDate`, the function that fires it early. */
-  readonly #dateTimers = new Set<() => void>()
 
   constructor(time: Clock) {
     this.#time = time
@@ -223,30 +233,6 @@ export class ProcessClock implements ShellClock {
         timer.cancel()
       },
     }
-  }
-
-  scheduleByDate(delayMs: number, task: () => void): Timer {
-    const run = (): void => {
-      this.#dateTimers.delete(fireEarly)
-      task()
-    }
-    let timer = this.schedule(delayMs, run)
-    const fireEarly = (): void => {
-      timer.cancel()
-      timer = this.schedule(0, run)
-    }
-    this.#dateTimers.add(fireEarly)
-    return {
-      cancel: () => {
-        this.#dateTimers.delete(fireEarly)
-        timer.cancel()
-      },
-    }
-  }
-
-  /** Fires the timers of `scheduleByDate`, once the process runs. */
-  dateAdvanced(): void {
-    for (const fireEarly of this.#dateTimers) fireEarly()
   }
 
   pause(): void {

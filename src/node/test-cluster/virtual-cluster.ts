@@ -97,8 +97,9 @@ export class VirtualCluster implements TestCluster {
   async advanceDate(ms: number): Promise<void> {
     if (this.#closing !== undefined) throw disposedError()
     const { dateMs, alarmDateMs = dateMs } = this.#world.sources
-    this.#skippedMs += dateStep(ms, alarmDateMs())
-    for (const process of this.#processes) process.dateAdvanced()
+    const stepMs = dateStep(ms, alarmDateMs())
+    this.#skippedMs += stepMs
+    for (const process of this.#processes) process.dateAdvanced(stepMs)
     await this.#time.race(TEST_LIMITS.settleMs)
   }
 

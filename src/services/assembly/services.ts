@@ -14,6 +14,7 @@ import { StoreAccess, serveWithoutStore } from '../access/store-access.js'
 import { Authority } from '../authority/authority.js'
 import type { AuthorityRecord } from '../authority/protocol/record.js'
 import { Coordination } from '../coordination/coordination.js'
+import type { ClusterDate } from '../date/cluster-date.js'
 import { LiveDirectory } from '../directory/live-directory.js'
 import { LiveElection } from '../locks/election.js'
 import type { Election, ElectionOptions } from '../locks/lock.js'
@@ -71,6 +72,8 @@ export interface ServiceResources {
   readonly snapshots: SnapshotStore | undefined
   readonly acceptOlderSnapshots: boolean
   readonly arbiter: Arbiter | undefined
+  /** The simulator has none, because it runs no alarms. */
+  readonly date?: ClusterDate
   /** The lease time of fast failover. Undefined: work moves only after its member is downed. */
   readonly failoverAfterMs?: number | undefined
   readonly maxLoopStallMs: number
@@ -159,6 +162,7 @@ export class Services {
         storeAccess: this.#storeAccess,
         hasSnapshotAt: this.#replicated?.hasSnapshotAt,
         coordination: this.coordination,
+        date: resources.date,
       },
       identity,
     )

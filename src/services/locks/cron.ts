@@ -3,17 +3,19 @@
  * keeps the lock even after a short run, because a node whose clock is behind asks later, and would run that
  * time again.
  */
+import { SkeinError } from '../../base/errors.js'
 import { refuseOptions } from '../../base/options/argument.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { importPackage, requireHere } from '../../base/package-files.js'
+import { CLUSTER_DATE, type ClusterDate } from '../date/cluster-date.js'
 import type { Directory } from '../directory/directory.js'
 import type { Lock, LockOptions } from './lock.js'
 
 /** The `RunCoordinator` of `node-cron` 4.6. */
 export interface CronCoordinator {
   /**
-   * `key` names a task and one of its times. Rejects if there is no decision within `ttlMs`, and `node-cron`
-   * then skips that time.
+   * `key` names a task and one of its times. Rejects if there is no decision within `ttlMs`, or if this
+   * node's clock is wrong. `node-cron` then skips that time on this node.
    */
   shouldRun(key: string, ttlMs: number): Promise<boolean>
   onComplete(key: string): void
@@ -29,7 +31,7 @@ interface CronCluster {
   beforeExit?(task: () => void): () => void
 }
 
-/** The wall clocks of nodes may differ by this much. */
+/** The wall clocks that `ClusterDate` accepts differ by less. */
 const SKEW_MS = 5000
 /** A leaving node records its recent runs under this prefix, in place of the locks that it gives up. */
 const RAN_PREFIX = 'cron-ran/'
@@ -58,6 +60,10 @@ export function cronCoordinator(cluster: CronCluster, extra?: unknown): CronCoor
   }
   return {
     async shouldRun(key, ttlMs) {
+      // `node-cron` follows the host's clock, so a node with a wrong one would ask too early, or repeat a run.
+      const fault = await (cluster as { [CLUSTER_DATE]?: ClusterDate })[CLUSTER_DATE]?.verify()
+      if (fault !== undefined)
+        throw new SkeinError('ERR_SKEIN_FENCED', `${key} is left to other nodes: ${fault}`)
       const timeoutMs = Math.min(Math.max(1, Math.ceil(ttlMs)), 2 ** 31 - 1 - SKEW_MS)
       const lock = await cluster.tryLock(`cron:${key}`, { timeoutMs })
       const hasRun = cluster.directory?.get(RAN_PREFIX + key) !== undefined

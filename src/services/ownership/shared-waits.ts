@@ -1,6 +1,6 @@
 /**
  * Tells the other members what only this node knows: which of its units and lock claims are waiting, and the
- * faults of its units, calls and disk. The report is a directory record, which exists only during a wait or a fault, and
+ * faults of its units, calls, disk and clock. The report is a directory record, which exists only during a wait or a fault, and
  * changes at most once per `shareEveryMs`.
  */
 
@@ -31,6 +31,7 @@ export interface WaitReport {
   readonly faults: readonly LocalFault[]
   readonly calls: readonly FailingType[]
   readonly disk?: { readonly fault: string; readonly sinceMs: number } | undefined
+  readonly clock?: string | undefined
 }
 
 const FAULT = json.object<LocalFault>({
@@ -109,6 +110,7 @@ export class SharedWaits {
         faults: [faults].flat().flatMap((fault) => json.read(FAULT, fault) ?? []),
         calls: json.read(json.list(FAILING_TYPE), calls) ?? [],
         disk: typeof disk?.fault === 'string' && Number.isFinite(disk.sinceMs) ? disk : undefined,
+        clock: json.read(json.text, value.clock),
       }
       return { nodeId: author.nodeId, ...shifted(report, this.#arrivals.get(record.key) ?? nowMs) }
     })
@@ -141,8 +143,8 @@ export class SharedWaits {
   }
 }
 
-function hasNothing({ waits, faults, calls, disk }: WaitReport): boolean {
-  return waits.length + faults.length + calls.length === 0 && disk === undefined
+function hasNothing({ waits, faults, calls, disk, clock }: WaitReport): boolean {
+  return waits.length + faults.length + calls.length === 0 && disk === undefined && clock === undefined
 }
 
 function uidOf(record: DirectoryRecord | undefined): string | undefined {
@@ -150,11 +152,11 @@ function uidOf(record: DirectoryRecord | undefined): string | undefined {
   return typeof uid === 'string' ? uid : undefined
 }
 
-function shifted({ waits, omitted, faults, calls, disk }: WaitReport, byMs: number): WaitReport {
+function shifted({ waits, faults, calls, disk, ...rest }: WaitReport, byMs: number): WaitReport {
   const shift = <T extends { sinceMs: number }>(one: T) => ({ ...one, sinceMs: one.sinceMs + byMs })
   return {
+    ...rest,
     waits: waits.map(shift),
-    omitted,
     faults: faults.map(shift),
     calls: calls.map(shift),
     disk: disk && shift(disk),
@@ -162,14 +164,14 @@ function shifted({ waits, omitted, faults, calls, disk }: WaitReport, byMs: numb
 }
 
 /** Keeps the first waits that are worth reporting and fit a record. Its times are relative to now. */
-function bounded({ waits: all, faults: allFaults, calls: allCalls, disk }: WaitReport): WaitReport {
+function bounded({ waits: all, faults: allFaults, calls: allCalls, ...rest }: WaitReport): WaitReport {
   const lasting = all.filter(({ reason, sinceMs }) => reason === 'owner' || -sinceMs >= LIMITS.briefWaitMs)
   const waits = lasting.slice(0, LIMITS.sharedWaitsMax)
   while (Buffer.byteLength(JSON.stringify(waits)) > DIRECTORY_LIMITS.valueBytesMax / 2) waits.pop()
   const faults = allFaults.slice(0, LIMITS.sharedWaitsMax)
   while (Buffer.byteLength(JSON.stringify(faults)) > DIRECTORY_LIMITS.valueBytesMax / 3) faults.pop()
   const calls = allCalls.filter(({ sinceMs }) => -sinceMs >= BRIEF_FAILURE_MS).slice(0, LIMITS.sharedWaitsMax)
-  const report = { waits, omitted: lasting.length - waits.length, faults, calls, disk }
+  const report = { ...rest, waits, omitted: lasting.length - waits.length, faults, calls }
   // The rest of the record has the uid.
   while (
     calls.length > 0 &&

@@ -1,7 +1,7 @@
 /**
  * Combines the waits that this node knows of with those that other members report. A wait is a unit that does
- * not run, or a lock that is not granted, with its cause. The same reports also name failing disks and the
- * faults of units and calls. They serve only diagnostics.
+ * not run, or a lock that is not granted, with its cause. The same reports also name failing disks, wrong
+ * clocks, and the faults of units and calls. They serve only diagnostics.
  */
 
 import type { Uid } from '../../base/address.js'
@@ -15,6 +15,7 @@ import { workWaitText } from '../../cluster/text/waits.js'
 import { memberByUid } from '../../membership/model/member-index.js'
 import type { Member } from '../../membership/model/model.js'
 import type { Coordination } from '../coordination/coordination.js'
+import type { ClusterDate } from '../date/cluster-date.js'
 import type { Directory } from '../directory/directory.js'
 import type { Locks } from '../locks/locks.js'
 import { TABLE_UNIT } from '../locks/protocol.js'
@@ -59,6 +60,7 @@ export class Waits {
         type,
         internal(() => void (!this.#shared.isWatching && isInUse() && this.watch())),
       )
+    sources.date.listeners.add(() => this.watch())
     units.faults.onFault = () => this.watch()
     runtime.meter?.watchFailures(runtime.clock, () => this.watch())
     runtime.cluster.on('storageFault', () => {
@@ -126,15 +128,23 @@ export class Waits {
       .slice(0, LIMITS.waitersMax)
   }
 
+  wrongClocks(): { nodeId: string; why: string }[] {
+    const { runtime, date } = this.#sources
+    return [{ nodeId: runtime.cluster.self.nodeId, clock: date.fault }, ...this.#shared.others()]
+      .flatMap(({ nodeId, clock }) => (clock === undefined ? [] : { nodeId, why: clock }))
+      .slice(0, LIMITS.waitersMax)
+  }
+
   #ofThisNode(): Wait[] {
     return [...this.#own.ofThisNode(), ...this.#ownerless.list()]
   }
 
   #report(): WaitReport {
     const waits = merged(this.#ofThisNode().filter(({ reason }) => reason !== 'holder'))
-    const { units, runtime } = this.#sources
+    const { units, runtime, date } = this.#sources
     const calls = runtime.meter?.failingTypes() ?? []
-    return { waits, omitted: 0, faults: units.faults.list(), calls, disk: this.#refreshDiskFault() }
+    const disk = this.#refreshDiskFault()
+    return { waits, omitted: 0, faults: units.faults.list(), calls, disk, clock: date.fault }
   }
 
   #refreshDiskFault(): WaitReport['disk'] {
@@ -224,6 +234,7 @@ interface WaitSources {
   readonly coordination: Coordination
   readonly units: UnitService
   readonly locks: Locks
+  readonly date: ClusterDate
 }
 
 interface Cause {

@@ -31,6 +31,7 @@ const LAYERS: Readonly<Record<string, string>> = {
 
   'services/storage': `${BASE} wire node: npm:classic-level`,
   'services/directory': `${SERVICE} services/storage node:`,
+  'services/date': `${SERVICE} services/directory`,
   'services/sessions': `${SERVICE} transport/limits services/storage`,
   'services/authority/protocol': 'base/address base/hash base/boolean-result membership',
   'services/authority': `${SERVICE} membership services/storage services/directory node:`,
@@ -40,9 +41,9 @@ const LAYERS: Readonly<Record<string, string>> = {
   'services/standby': `${SERVICE} services/authority`,
   'services/coordination': `${SERVICE} services/authority services/standby`,
   'services/units/allocation': 'base/address base/hash membership/model services/units/limits',
-  'services/units': `${SERVICE} membership/downing services/directory services/authority services/standby services/coordination services/snapshots services/access node:`,
-  'services/locks': `${SERVICE} services/directory services/authority services/standby services/coordination services/units`,
-  'services/ownership': `${SERVICE} services/directory services/coordination services/units services/locks`,
+  'services/units': `${SERVICE} membership/downing services/directory services/date services/authority services/standby services/coordination services/snapshots services/access node:`,
+  'services/locks': `${SERVICE} services/directory services/date services/authority services/standby services/coordination services/units`,
+  'services/ownership': `${SERVICE} services/directory services/date services/coordination services/units services/locks`,
   'services/assembly': `${SERVICE} membership services`,
   'services/topics': `${SERVICE} services/directory`,
 

@@ -8,11 +8,14 @@ import type { ShellClock } from '../../../base/time/clock.js'
 import { backoffMs } from '../../../base/time/delays.js'
 import { HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
+import type { ClusterDate } from '../../date/cluster-date.js'
 import { UNIT_LIMITS } from '../limits.js'
+
+export type UnitDate = Pick<ClusterDate, 'nowMs' | 'joining' | 'listeners'>
 
 /** What the node provides to the alarms of a shard. */
 export interface AlarmHost {
-  dateMs(): number
+  readonly date: UnitDate
   random(): number
   /** See `AlarmQueue`. */
   enqueue(fire: () => Promise<void>): void
@@ -46,6 +49,14 @@ export class Alarms {
 
   constructor(private readonly ports: AlarmPorts) {
     ports.signal.addEventListener('abort', () => this.#end(), { once: true })
+    if (!ports.signal.aborted) ports.date.listeners.add(this.#onDateChanged)
+  }
+
+  readonly #onDateChanged = (): void => {
+    for (const alarm of this.#alarms.values()) {
+      alarm.timer?.cancel()
+      if (alarm.timer !== undefined) this.#arm(alarm)
+    }
   }
 
   /** `atMs` is in Unix milliseconds. Undefined removes the alarm. */
@@ -61,10 +72,11 @@ export class Alarms {
   }
 
   isDue(id: string): boolean {
-    return (this.#alarms.get(id)?.atMs ?? Number.POSITIVE_INFINITY) <= this.ports.dateMs()
+    return (this.#alarms.get(id)?.atMs ?? Number.POSITIVE_INFINITY) <= this.ports.date.nowMs()
   }
 
   #end(): void {
+    this.ports.date.listeners.delete(this.#onDateChanged)
     for (const alarm of this.#alarms.values()) {
       alarm.timer?.cancel()
       this.#clearFailures(alarm)
@@ -82,14 +94,11 @@ export class Alarms {
   #arm(alarm: Alarm, pauseMs = 1): void {
     const { id, atMs } = alarm
     if (atMs === undefined || this.ports.signal.aborted) return void this.#alarms.delete(id)
-    const { clock, dateMs } = this.ports
-    const delayMs = Math.max(pauseMs, Math.min(Math.ceil(atMs - dateMs()), UNIT_LIMITS.alarmCheckMs))
-    const onTimer = () => this.#onTimer(alarm)
+    const { clock, date } = this.ports
+    const delayMs = Math.max(pauseMs, Math.min(Math.ceil(atMs - date.nowMs()), UNIT_LIMITS.alarmCheckMs))
     this.#alarms.set(id, alarm)
     // An alarm must not inherit the async context of the message that has set it.
-    alarm.timer = inCleanContext(
-      () => clock.scheduleByDate?.(delayMs, onTimer) ?? clock.schedule(delayMs, onTimer),
-    )
+    alarm.timer = inCleanContext(() => clock.schedule(delayMs, () => this.#onTimer(alarm)))
   }
 
   /** The wait for a slow disk holds neither a slot of the queue nor the entity's mailbox. */

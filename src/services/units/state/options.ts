@@ -65,8 +65,8 @@ export interface StatefulEntityContext extends EntityContext {
 /** The context that skein passes to an entity with a `state`. A test's fake context may lack the clock. */
 export interface ClockedEntityContext extends StatefulEntityContext {
   /**
-   * The time that alarms follow, in milliseconds since the epoch. It is the owner's `Date.now()`, or virtual
-   * time in a test cluster.
+   * The time that alarms follow, in milliseconds since the epoch. It is the owner's `Date.now()`, unless the
+   * majority of clocks is over 2 s away from that. In a test cluster it is virtual time.
    */
   now(): number
 }

@@ -67,7 +67,7 @@ export function entitiesWithState(
   options: StatefulShardedOptions<object>,
 ): { readonly reader: Reader; readonly factory: TypedEntities; readonly type: StateType } {
   const { reader, type } = readStateOptions(units, name, options, KEYS.sharded)
-  return { reader, type, factory: typedEntities(name, type, options, units.alarmDateMs) }
+  return { reader, type, factory: typedEntities(name, type, options, units.date) }
 }
 
 export function unitWithState(

@@ -3,6 +3,7 @@ import { types } from 'node:util'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { noteHandler } from '../../../messaging/turns/running-turn.js'
+import type { UnitDate } from '../sharding/alarms.js'
 import type { EntityInstance, RunningEntity } from '../sharding/entity-instance.js'
 import type { Turn } from '../turns/turn.js'
 import type { TurnResult } from './held-response.js'
@@ -30,14 +31,15 @@ export function typedEntities(
   name: string,
   type: StateType,
   { handle, start, alarm, stop }: StatefulShardedOptions<object>,
-  dateMs: () => number,
+  date: UnitDate,
 ): TypedEntities {
   noteHandler(alarm)
-  const declaration = { handle: typedHandler(handle), start, alarm, stop, dateMs }
+  const declaration = { handle: typedHandler(handle), start, alarm, stop, dateMs: date.nowMs }
   return {
     hasAlarms: alarm !== undefined,
     async start(instance, stored) {
       const { id } = instance
+      if (date.joining !== undefined) await date.joining
       const state = await LiveState.open(type, id, `${name}/${id}`, instance, stored)
       instance.state = state
       const entity = new TypedEntity(declaration, instance, state)

@@ -57,7 +57,9 @@ export function failingCallFindings({
 }
 
 /** Waiting for the holder of a lock is normal, and is not listed. */
-function ofWork({ authority, waits, faults = [], badDisks = [] }: ClusterExplanation): Finding[] {
+function ofWork(explanation: ClusterExplanation): Finding[] {
+  const { authority, waits, faults = [], badDisks = [], wrongClocks = [] } = explanation
+  const whyOf = (nodes: readonly { why: string }[]) => nodes.slice(0, LISTED_MAX).map(({ why }) => why)
   const listed = waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
   const lines = listed.length === 0 ? [] : waitLines({ listed, omitted: waits?.omitted ?? 0 }, LISTED_MAX)
   const pending = (authority?.pending ?? []).slice(0, LISTED_MAX).map(timedPendingText)
@@ -77,11 +79,8 @@ function ofWork({ authority, waits, faults = [], badDisks = [] }: ClusterExplana
     ...entries('alarm', 'Blocked session', linesOf('session')),
     ...entries('warning', 'Hung handler', linesOf('hang')),
     ...entries(lines.length > 0 ? 'alarm' : 'warning', 'Authority', pending),
-    ...entries(
-      'warning',
-      'Disk',
-      badDisks.slice(0, LISTED_MAX).map(({ why }) => why),
-    ),
+    ...entries('warning', 'Disk', whyOf(badDisks)),
+    ...entries('warning', 'Clock', whyOf(wrongClocks)),
   ]
 }
 
