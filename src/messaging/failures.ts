@@ -7,7 +7,13 @@ import { utf8BytesMax } from '../base/platform/utf8.js'
 import type { AssociationEnd, DialFault } from '../transport/data/association.js'
 import { FAILURE_BYTES, FailureCode } from '../wire/data-frame.js'
 import type { MessageHeaders } from './headers.js'
-import { decodeIssues, encodeIssues, InvalidMessageError, refusedIssues } from './invalid-message.js'
+import {
+  decodeIssues,
+  encodeIssues,
+  InvalidMessageError,
+  redactedTexts,
+  refusedIssues,
+} from './invalid-message.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import { hasCaller, InboundContext, TIME_LEFT } from './message-context.js'
 import { remoteCause, UNDELIVERED, unwrapped } from './remote-error.js'
@@ -224,7 +230,12 @@ export function about<E>(error: E, peer: Sender | undefined, topic: string, mayb
 /** Returns the text of the failure frame for an error that a handler threw. */
 export function failureText(error: unknown): string {
   const issues = refusedIssues(error)
-  return issues === undefined ? textOf(error) : encodeIssues(issues)
+  return issues === undefined ? textForPeer(error) : encodeIssues(issues)
+}
+
+/** Like `textOf`, without the values that a schema quotes when it refuses a response. */
+export function textForPeer(error: unknown): string {
+  return redactedTexts.get(unwrapped(error) as object) ?? textOf(error)
 }
 
 /** Converts any thrown value to a string, even one whose conversion throws. */

@@ -43,6 +43,14 @@ export function invalidResult(topic: string, issues: readonly MessageIssue[]): I
   return Object.assign(error, { topic, maybeHandled: true })
 }
 
+/** For errors whose message may quote a value that must stay in the process, the text that the peer gets. */
+export const redactedTexts = processWide('redactedTexts', new WeakMap<object, string>())
+
+export function redacted(error: Error, text: string): Error {
+  redactedTexts.set(error, text)
+  return error
+}
+
 /** Builds the error that rejects the input of a handler. */
 export function refusedInput(
   topic: string,

@@ -9,7 +9,12 @@ import { processWide } from '../base/platform/process-wide.js'
 import { stackless } from '../base/platform/stackless.js'
 import { encodeHeaders, type MessageHeaders } from './headers.js'
 import { MESSAGING_LIMITS } from './limits.js'
-import { annotatedDetails, decodeDetails, type EncodedDetails } from './values/error-details.js'
+import {
+  annotatedDetails,
+  decodeDetails,
+  type EncodedDetails,
+  FINAL_DETAILS,
+} from './values/error-details.js'
 
 const HEADER = 'error'
 /** Marks a declared error. */
@@ -26,6 +31,9 @@ const remoteCauses = processWide('remoteCauses', new WeakSet<Error>())
 
 /** The codes of the causes that their handlers have declared. */
 const declaredCauses = processWide('declaredCauses', new WeakMap<object, string>())
+
+/** The causes whose details are the result of their schema already. */
+export const finalCauses = processWide('finalCauses', new WeakSet<object>())
 
 /** An error that the message type of its handler declares. It is an answer, rather than a failure. */
 export class DeclaredError extends Error {
@@ -137,6 +145,7 @@ export function remoteCause(text: string, headers: MessageHeaders | undefined): 
   const cause = stackless(() => new Error(typeof message === 'string' ? message : text))
   remoteCauses.add(cause)
   if (headers?.[DECLARED] !== undefined && typeof code === 'string') declaredCauses.set(cause, code)
+  if (headers?.[ANNOTATIONS]?.startsWith(FINAL_DETAILS)) finalCauses.add(cause)
   if (typeof name === 'string') cause.name = name
   // The local stack would show only the code that decoded the frame.
   cause.stack = typeof stack === 'string' ? stack : `${cause.name}: ${cause.message}`

@@ -9,10 +9,10 @@ import { stackless } from '../../base/platform/stackless.js'
 import { textOf } from '../failures.js'
 import { InvalidMessageError, type MessageIssue } from '../invalid-message.js'
 import { MESSAGING_LIMITS } from '../limits.js'
-import { DeclaredError, originOf, UNDELIVERED } from '../remote-error.js'
-import { decodeDetails, type EncodedDetails, encodeDetails } from '../values/error-details.js'
+import { DeclaredError, finalCauses, originOf, UNDELIVERED } from '../remote-error.js'
+import { decodeDetails, type EncodedDetails, encodeDetails, FINAL_DETAILS } from '../values/error-details.js'
 import { valueForm } from '../values/value-form.js'
-import { KnownFields } from './known-fields.js'
+import { isFinal, validateSent } from './schema-result.js'
 import { type StandardSchema, schemaOf, validate } from './shape.js'
 
 /** For each code, the schema of its details, or `true` for details that are not validated. */
@@ -54,8 +54,8 @@ export type DeclaredErrorOf<Details, Code extends keyof Details = keyof Details>
 /** The errors that a message type declares. A caller receives `Details`, and a handler passes `Given`. */
 export interface DeclaredErrors<Details, Given = Details> {
   /**
-   * Creates an error for a handler or an interceptor to throw. The details take at most 3 KiB, without
-   * the fields that their schema lacks. Throws `ERR_SKEIN_INVALID_MESSAGE` if they are invalid or too long.
+   * Creates an error for a handler or an interceptor to throw. Only the result of the details' schema is
+   * sent, which takes at most 3 KiB. Throws `ERR_SKEIN_INVALID_MESSAGE` if they are invalid or too long.
    */
   error<Code extends keyof Given & string>(
     code: Code,
@@ -112,7 +112,11 @@ export class ErrorTable {
   readonly error = (code: string, details?: unknown, message: string = code): Error => {
     this.#refuseUnknown(code)
     const encoded = this.#encode(code, details)
-    const error = Object.assign(new Error(message), { code, details: decodeDetails(encoded) })
+    // `declare` applies the schema to these details, which a final result would not survive.
+    const kept = encoded.annotations.startsWith(FINAL_DETAILS)
+      ? valueForm(details, true)
+      : decodeDetails(encoded)
+    const error = Object.assign(new Error(message), { code, details: kept })
     Error.captureStackTrace(error, this.error)
     return error
   }
@@ -126,7 +130,8 @@ export class ErrorTable {
     if (!this.#hasCodeOf(cause) || (typeof wanted === 'string' && cause.code !== wanted)) return false
     try {
       const received = detailsOf(cause)
-      const details = this.#validate(cause.code, valueForm(received))
+      const form = valueForm(received)
+      const details = finalCauses.has(cause) ? form : this.#validate(cause.code, form)
       receivedDetails.set(cause, received)
       for (const target of [cause, error]) Reflect.set(target, 'details', details)
       return true
@@ -140,6 +145,8 @@ export class ErrorTable {
     try {
       const origin = originOf(thrown)
       if (thrown instanceof DeclaredError || !this.#hasCodeOf(origin)) return thrown
+      // A gateway can neither apply its schema to final details, nor pass them on unchecked.
+      if (finalCauses.has(origin) && this.#schemas.get(origin.code) !== undefined) return thrown
       const encoded = this.#encode(origin.code, detailsOf(origin))
       return stackless(() => new DeclaredError(origin.code, encoded, textOf(origin), thrown))
     } catch {
@@ -168,24 +175,28 @@ export class ErrorTable {
         throw refuse([{ message: `they cannot be encoded (${textOf(error)})`, path: [] }])
       }
     }
-    const fields = new KnownFields({
-      decoded: (value) => orRefuse(() => valueForm(value, true)),
+    const decoded = (value: unknown) => orRefuse(() => valueForm(value, true))
+    const result = this.#validate(code, decoded(details), validateSent)
+    const { json, annotations } = orRefuse(() => encodeDetails(result))
+    const mustMark = isFinal(result, annotations + json, {
+      encode(value) {
+        const again = encodeDetails(value)
+        return again.annotations + again.json
+      },
+      decoded,
       validate: (value) => this.#validate(code, value),
       refuse,
-      onlyDropsFields: () => false,
-      isJson: true,
     })
-    const known = fields.conform(details)
-    const encoded = orRefuse(() => encodeDetails(known))
+    const encoded = { json, annotations: mustMark ? FINAL_DETAILS + annotations : annotations }
     const bytes = Buffer.byteLength(encoded.json) + encoded.annotations.length
     if (bytes <= BYTES_MAX) return encoded
     throw refuse([{ message: `they have ${bytes} bytes, and the limit is ${BYTES_MAX}`, path: [] }])
   }
 
-  #validate(code: string, details: unknown): unknown {
+  #validate(code: string, details: unknown, apply: typeof validateSent = validate): unknown {
     const schema = this.#schemas.get(code)
     if (schema === undefined) return details
-    const result = validate(schema, details, (issues) => this.#invalid(code, issues))
+    const result = apply(schema, details, (issues) => this.#invalid(code, issues))
     if (!(result instanceof Promise)) return result
     result.catch(() => {})
     throw this.#invalid(code, [{ message: 'their schema must be synchronous, and must not throw', path: [] }])

@@ -2,8 +2,16 @@
  * The default encoding of typed messages, with which a value arrives as it was sent. The first byte tells its three
  * forms apart: JSON, JSON with annotations, and the structured encoding. See "Values" in docs/internals/protocol.md.
  */
+import { processWide } from '../../base/platform/process-wide.js'
 import type { Payload } from '../bytes.js'
-import { annotated, annotationsOf, fromWhitespace, jsonTextOf, toWhitespace } from '../values/annotations.js'
+import {
+  annotated,
+  annotationsOf,
+  FINAL_MARK,
+  fromWhitespace,
+  jsonTextOf,
+  toWhitespace,
+} from '../values/annotations.js'
 import { STRUCTURED_CODEC } from '../values/structured.js'
 import { FORMAT_VERSION } from '../values/structured-writer.js'
 import { valueForm } from '../values/value-form.js'
@@ -14,6 +22,17 @@ import { JSON_DEPTH_MAX } from './json-form.js'
 const STRUCTURED_START = 0xff
 /** The same byte as whitespace is four of these. */
 const ANNOTATED_START = 0x0d
+
+const FINAL_TEXT = toWhitespace(FINAL_MARK)
+const FINAL_BYTES = Buffer.from(FINAL_TEXT)
+
+/** A decoded response that is the result of its schema already. */
+export const FinalValue = processWide(
+  'FinalValue',
+  class {
+    constructor(readonly value: unknown) {}
+  },
+)
 
 /** Matches a text that needs only `JSON.parse`, by its first character. */
 export const PLAIN_JSON = /^[!-~]/
@@ -64,12 +83,28 @@ export function encodeBeyondJson(value: unknown): Payload {
 }
 
 /** Decodes `bytes[from..to)`. Zero bytes mean `undefined`. The result does not refer to the bytes. */
-export function parseValue(bytes: Uint8Array, from: number, to: number): unknown {
+export function parseValue(bytes: Uint8Array, given: number, to: number): unknown {
+  const from = isMarkedFinal(bytes, given, to) ? given + FINAL_BYTES.length : given
   const first = from === to ? 0 : bytes[from]
   if (first === STRUCTURED_START) return STRUCTURED_CODEC.decode(bytes.subarray(from, to))
   const annotations = first === ANNOTATED_START ? annotationsAt(bytes, from, to) : undefined
   if (annotations === undefined) return parseJson(bytes, from, to)
   return annotated(parseJson(bytes, from + 4 * annotations.length, to), annotations)
+}
+
+/** Like `parseValue`, but returns a `FinalValue` for a payload with the mark. */
+export function parseAnswer(bytes: Uint8Array, from: number, to: number): unknown {
+  const value = parseValue(bytes, from, to)
+  return isMarkedFinal(bytes, from, to) ? new FinalValue(value) : value
+}
+
+export function markedFinal(payload: Payload): Payload {
+  return typeof payload === 'string' ? FINAL_TEXT + payload : Buffer.concat([FINAL_BYTES, payload])
+}
+
+export function isMarkedFinal(bytes: Uint8Array, from: number, to: number): boolean {
+  const end = from + FINAL_BYTES.length
+  return end <= to && bytes[from] === ANNOTATED_START && FINAL_BYTES.compare(bytes, from, end) === 0
 }
 
 /** False for plain JSON, and for bytes that are no value. */

@@ -9,6 +9,7 @@ import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { currentContext, inOwnContext, type SavedContext } from '../../base/platform/async-context.js'
 import { whenDone } from '../../base/platform/now-or-later.js'
 import { processWide } from '../../base/platform/process-wide.js'
+import { Deferred } from '../../base/time/deferred.js'
 import { isBytes, isThenable, type Payload } from '../bytes.js'
 import { certificateOf } from '../caller-certificate.js'
 import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'
@@ -44,7 +45,7 @@ export interface Call {
  * the call. A request or stream fails if the interceptor neither calls `next()` nor returns a result.
  *
  * An interceptor may be async, but message order is preserved only if it calls `next()` before its first
- * `await`. For an outgoing stream it must do so.
+ * `await`.
  */
 export type Interceptor = (call: Call, next: () => unknown) => unknown
 
@@ -94,17 +95,36 @@ export class Interceptors {
     return result
   }
 
-  stream<T>(call: Call, open: () => T, failed: (error: unknown) => void): T {
-    let isLate = false
+  /**
+   * Returns a promise if an interceptor awaits before `next()`. `failed` receives the errors that occur after the stream
+   * has opened.
+   */
+  stream<T>(call: Call, open: () => T, failed: (error: unknown) => void): T | Promise<T> {
+    let isOver = false
+    let late: Deferred<T> | undefined
     const opened = new CallOutcome(() => {
-      if (isLate) throw notOpened(call.topic)
-      return open()
+      if (isOver) throw notOpened(call.topic)
+      const stream = open()
+      isOver = late !== undefined
+      late?.resolve(stream)
+      return stream
     })
     const result = this.run(call, opened)
-    isLate = true
-    const stream = opened.syncOutcome(result, failed)
-    if (stream === undefined) throw notOpened(call.topic)
-    return stream
+    if (opened.hasRun || !isThenable(result)) {
+      isOver = true
+      const stream = opened.syncOutcome(result, failed)
+      if (stream === undefined) throw notOpened(call.topic)
+      return stream
+    }
+    late = new Deferred()
+    const { promise, reject } = late
+    const fail = (error: unknown) => {
+      isOver = true
+      if (opened.value === undefined) reject(error)
+      else failed(error)
+    }
+    Promise.resolve(result).then(() => isOver || fail(notOpened(call.topic)), fail)
+    return promise
   }
 
   /**
@@ -318,7 +338,7 @@ function stopped({ kind, topic }: Call): SkeinError {
 function notOpened(topic: string): SkeinError {
   return new SkeinError(
     'ERR_SKEIN_INVALID_OPTION',
-    `stream ${JSON.stringify(topic)} was not opened: an interceptor must call next() before it returns or first awaits`,
+    `stream ${JSON.stringify(topic)} was not opened: an interceptor returned without calling next(). To refuse the stream, throw an error`,
   )
 }
 

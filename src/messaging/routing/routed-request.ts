@@ -5,6 +5,7 @@ import type { Handled } from '../../membership/model/handled.js'
 import type { Member } from '../../membership/model/model.js'
 import type { Payload } from '../bytes.js'
 import { checkAnswer, type MessageType } from '../codecs/message-type.js'
+import { parseAnswer, parseValue } from '../codecs/value.js'
 import { WRITTEN } from '../requests/outbound-requests.js'
 import type { RequestObserver } from '../requests/request-table.js'
 import { requestChannel } from '../requests/request-tracing.js'
@@ -105,8 +106,9 @@ export class RoutedRequest implements RequestObserver {
     const isPlain = type === undefined || type.output.isPlainJson === true
     const observer = isPlain ? this : undefined
     if (observer !== undefined) this.context = currentContext()
+    const parse = type && (isPlain ? parseValue : parseAnswer)
     this.begin()
-    const response = requests.register(topic, bytes, options, attemptMs, type !== undefined, observer)
+    const response = requests.register(topic, bytes, options, attemptMs, parse, observer)
     if (observer !== undefined) return response
     // A schema must run in the caller's async context.
     return response.then(

@@ -12,7 +12,7 @@ import { LoopPace } from '../dispatch/loop-pace.js'
 import { isSource, isUnsent, unsentResult, yieldResponses } from '../dispatch/results.js'
 import { discard, type Source } from '../dispatch/sources.js'
 import { RESERVED_TOPICS } from '../dispatch/topics.js'
-import { about, isRefusal, peerText, remoteFailure, textOf } from '../failures.js'
+import { about, isRefusal, peerText, remoteFailure, textForPeer, textOf } from '../failures.js'
 import type { MessageHeaders } from '../headers.js'
 import { encodeIssues, refusedRequestIssues } from '../invalid-message.js'
 import { MESSAGING_LIMITS } from '../limits.js'
@@ -401,7 +401,7 @@ export class AcceptedStream extends Stream {
     this.endpoint.handlerFailed(error, this.context)
     const issues = refusedRequestIssues(error)
     if (issues !== undefined) this.abort({ error, code: FailureCode.invalid, text: encodeIssues(issues) })
-    else this.abort({ error, code: FailureCode.remoteError, text: textOf(error), thrown: error })
+    else this.abort({ error, code: FailureCode.remoteError, text: textForPeer(error), thrown: error })
   }
 
   /** The handler runs until its source has closed, as a generator does until the end of its `finally` blocks. */

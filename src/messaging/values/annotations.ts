@@ -15,6 +15,12 @@ for (const [digit, character] of DIGITS.entries()) DIGIT_OF[character] = digit
 /** Stands for a `Buffer` whose bytes are in the JSON. No other part is a boolean. */
 const BUFFER = true
 
+/**
+ * Precedes a schema's result, to which the receiver must not apply the schema again. It starts like annotations but
+ * is invalid as such, so a release that does not know it fails.
+ */
+export const FINAL_MARK = Uint8Array.of(0xff, 0x0f, 0x21)
+
 /** Takes the result of `valueForm`. Returns undefined if it has a `bigint` or a cycle, and so no JSON text. */
 export function jsonTextOf(form: unknown): string | undefined {
   try {

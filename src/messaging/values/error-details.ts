@@ -1,11 +1,13 @@
 /** The details of a declared error. They travel in headers, which have no room for annotations as whitespace. */
-import { annotated, annotationsOf, annotationsOfWhole, jsonTextOf } from './annotations.js'
+import { annotated, annotationsOf, annotationsOfWhole, FINAL_MARK, jsonTextOf } from './annotations.js'
 import { valueForm } from './value-form.js'
+
+export const FINAL_DETAILS = Buffer.from(FINAL_MARK).toString('base64')
 
 export interface EncodedDetails {
   /** Empty for `undefined`. */
   readonly json: string
-  /** In Base64. Empty if the JSON needs none. */
+  /** In Base64, after `FINAL_DETAILS` if the details have that mark. Empty if the JSON needs none. */
   readonly annotations: string
 }
 
@@ -22,6 +24,7 @@ export function decodeDetails({ json, annotations }: EncodedDetails): unknown {
   return json === '' ? undefined : annotatedDetails(JSON.parse(json), annotations)
 }
 
-export function annotatedDetails(parsed: unknown, annotations: string): unknown {
+export function annotatedDetails(parsed: unknown, given: string): unknown {
+  const annotations = given.startsWith(FINAL_DETAILS) ? given.slice(FINAL_DETAILS.length) : given
   return annotations === '' ? parsed : annotated(parsed, Buffer.from(annotations, 'base64'))
 }

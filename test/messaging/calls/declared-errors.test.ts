@@ -1,7 +1,7 @@
 /** The options `errors` and `output` of a message type. The contract of callers has their basic rows. */
 import { describe, expect, expectTypeOf, it } from 'vitest'
 import { z } from 'zod'
-import { dispatch, type MessageType, message, on, text } from '../../../src/node/index.js'
+import { dispatch, type MessageType, message, on } from '../../../src/node/index.js'
 import { errorOf } from '../../support/errors.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { World } from '../instances/world.js'
@@ -69,6 +69,23 @@ describe('a declared error', () => {
     expect([pay.isError(error, 'GONE'), message('other', { errors }).isError(error)]).toEqual([false, false])
     expect([undefined, null, new Error('LIMIT')].filter(pay.isError)).toEqual([])
     expect(() => pay.isError(error, 'LIMT' as never)).toThrow(/LIMIT, GONE/)
+  })
+
+  it('carries only the result of its schema, which a gateway does not transform again', async () => {
+    const { service, call } = await start()
+    const errors = {
+      DECLINED: z.object({ card: z.string().transform((card) => card.slice(-4)) }),
+      LIMIT: z.number().transform((euros) => 100 * euros),
+    }
+    const [pay, outer] = [message('pay', { errors }), message('outer', { errors })]
+    let thrown: Error = pay.error('DECLINED', { card: '12344242' })
+    service.handle(pay, () => Promise.reject(thrown))
+    service.handle(outer, () => service.request(service.address, pay, '7'))
+    for (const type of [pay, outer])
+      expect((await errorOf(call(type))).cause).toMatchObject({ details: { card: '4242' } })
+    thrown = pay.error('LIMIT', 3)
+    const error = await errorOf(call(outer))
+    expect([outer.isError(error), Object.keys(error.cause as object)]).toEqual([false, ['code']])
   })
 
   it.each([
@@ -183,34 +200,6 @@ describe('a declared error', () => {
 describe('an output schema', () => {
   const secret = { passwordHash: 'x' }
   const Item = z.object({ cents: z.number().transform((euros) => 100 * euros) })
-
-  it.each([
-    [
-      'nested values',
-      z.object({ items: z.array(Item) }),
-      { items: [{ cents: 1, ...secret }] },
-      { items: [{ cents: 100 }] },
-    ],
-    ['a default', z.object({ n: z.number().default(1) }), secret, { n: 1 }],
-    ['toJSON', Item, { cents: 1, toJSON: () => ({ cents: 2, ...secret }) }, { cents: 200 }],
-    ['an async schema', Item.refine(async () => true), { cents: 1, ...secret }, { cents: 100 }],
-    ['no response', z.void(), undefined, undefined],
-  ])('sends no unknown field, and transforms once: %s', async (_, output, result, expected) => {
-    const { world, service, caller, call } = await start()
-    const type = message('get', { output: output as z.ZodType })
-    service.handle(type, () => result)
-    expect(await call(type)).toEqual(expected)
-    expect(text(await world.settle(caller.request(service.address, 'get', '')))).not.toContain('passwordHash')
-  })
-
-  it('looks into structured values', async () => {
-    const { service, call } = await start()
-    const output = z.map(z.string(), z.object({ at: z.date() }))
-    const at = new Date(0)
-    const type = message('get', { output, encoding: 'structured' })
-    service.handle(type, () => new Map([['a', { at, ...secret }]]))
-    expect(await call(message('get', { encoding: 'structured' }))).toEqual(new Map([['a', { at }]]))
-  })
 
   it('is left to the caller with validateOutput: false', async () => {
     const { service, call } = await start()

@@ -99,7 +99,7 @@ describe.each(WAYS)('interceptors, %s', (way) => {
     const asked = a.request(to, 'echo', bytes)
     bytes.fill(0)
     expect([await heard.opened, text(await asked)]).toEqual(['as it was', 'as it was'])
-    expect(() => a.stream(to, 'echo')).toThrow('was not opened')
+    expect(await echoed(a, to)).toBe('s')
   })
 })
 

@@ -9,7 +9,7 @@ import { OPTIONS } from '../endpoint-world.js'
 
 function request(deadlineMs = 0): PendingRequest {
   const ignore = () => {}
-  return Object.assign(new PendingRequest('t', false, ignore, ignore, undefined, undefined), {
+  return Object.assign(new PendingRequest('t', undefined, ignore, ignore, undefined, undefined), {
     deadlineMs,
   })
 }

@@ -75,7 +75,7 @@ function doneBy(child: ChildProcess): Promise<void> {
   })
 }
 
-test(`an upgrade from ${PREVIOUS_RELEASE.version} and back fails no call with a date, and loses none`, {
+test(`an upgrade from ${PREVIOUS_RELEASE.version} and back fails no call with a date or a schema`, {
   timeout: TIMEOUT_MS,
 }, async ({ expect, skip, onTestFinished }) => {
   const { commit } = PREVIOUS_RELEASE
@@ -88,7 +88,7 @@ test(`an upgrade from ${PREVIOUS_RELEASE.version} and back fails no call with a 
   const libraries = { a: released, b: released }
   const expected: Arrival[] = []
   let id = 0
-  const expectDate = (way: string) => expected.push({ way, id, at: new Date(id) })
+  const expectDate = (way: string, defaults = {}) => expected.push({ way, id, at: new Date(id), ...defaults })
   for (const library of [CURRENT, released])
     for (const nodeId of ['a', 'b'] as const) {
       const peer = PEERS[nodeId]
@@ -105,7 +105,8 @@ test(`an upgrade from ${PREVIOUS_RELEASE.version} and back fails no call with a 
         await members.run(from, 'call', ++id)
         await members.run(from, 'queue', id)
         await members.run(from, 'flush')
-        for (const way of ['request', 'response', 'topic', 'session']) expectDate(way)
+        for (const way of ['request', 'request', 'topic', 'session']) expectDate(way)
+        for (const defaults of [{ tries: 1 }, { tries: 1, email: '' }]) expectDate('response', defaults)
       }
     }
 
