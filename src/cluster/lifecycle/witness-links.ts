@@ -9,9 +9,11 @@ import type { LinkLayer, LinkRefs } from './link-refs.js'
 
 export class WitnessLinks {
   #linked: readonly UniqueAddress[] = []
+  #plan: (() => void) | undefined
+  #freezes = 0
 
   private constructor(
-    private readonly transport: Echoing,
+    private readonly transport: Transport & Echoing,
     private readonly links: LinkLayer,
     private readonly clock: { nowMs(): number },
   ) {}
@@ -33,8 +35,20 @@ export class WitnessLinks {
       if (!witnesses.some((one) => sameAddress(one.address, address))) this.links.disconnect(address)
     for (const { uid, address } of witnesses)
       if (!former.some((one) => one.uid === uid)) this.links.connect(address, uid)
-    const delayMs = Math.max(0, Math.ceil(fromMs - this.clock.nowMs()))
-    this.transport.planPings({ witnesses: witnesses.map(({ uid }) => uid), delayMs, ...times })
+    const plan = { witnesses: witnesses.map(({ uid }) => uid), ...times }
+    this.#plan = () =>
+      this.transport.planPings({ ...plan, delayMs: Math.max(0, Math.ceil(fromMs - this.clock.nowMs())) })
+    this.#plan()
+  }
+
+  /** True if the control thread has paused since the last call, which it does not for a blocked event loop. */
+  hasFrozen(): boolean {
+    // The control thread notices a pause with its next input, so it gets one, and this thread waits for it.
+    this.#plan?.()
+    this.transport.echoes([])
+    const before = this.#freezes
+    this.#freezes = this.transport.counters()['selfPauses'] ?? 0
+    return this.#freezes > before
   }
 
   /** Waits for the control thread. Returns nothing once the transport has closed. */

@@ -394,6 +394,7 @@ export class Authority {
   #settings(): AuthoritySettings {
     const { runtime, storage, arbiter, failoverAfterMs, mayForget, maxLoopStallMs } = this.#options
     const read = (uids: readonly Uid[]) => runtime.witnessLinks()?.read(uids) ?? []
+    const hasFrozen = () => runtime.witnessLinks()?.hasFrozen() ?? true
     return {
       rule: this.#rule,
       isDurable: this.#register !== undefined && arbiter === undefined,
@@ -402,7 +403,7 @@ export class Authority {
       lacksMemory: storage === undefined && !mayForget,
       diskPast: () => this.#diskPast(),
       formation: runtime.formation,
-      echoes: this.#hasEchoes ? { limitMs: maxLoopStallMs, read } : undefined,
+      echoes: this.#hasEchoes ? { limitMs: maxLoopStallMs, read, hasFrozen } : undefined,
       leaseMs: () => this.leaseMs,
       longLeaseMs: () => this.#longLeaseMs,
       isIndexBehind: () => storage?.fault !== undefined,

@@ -15,7 +15,7 @@ function paused(leaseMs: number) {
       nowMs,
     )
   grant(0, 0)
-  lease.awaitRenewal(4500)
+  lease.awaitRenewal(4500, true)
   return { lease, grant }
 }
 

@@ -19,7 +19,7 @@ const SETTINGS: Omit<AuthoritySettings, 'leaseMs' | 'longLeaseMs' | 'hasFastFail
   isIndexBehind: () => false,
   lacksMemory: false,
   // The witnesses keep no lease.
-  echoes: { limitMs: 0, read: () => [] },
+  echoes: { limitMs: 0, read: () => [], hasFrozen: () => true },
   diskPast: () => ({}),
   formation: {
     firstStart: () => ({ isAllowed: true, missingSeeds: [], isForced: false }),

@@ -158,7 +158,7 @@ class World {
     // In every sixth seed the members differ, as during an upgrade (W6).
     const hasEchoes = this.seed % 6 !== 1 && (this.seed % 6 !== 2 || upNumber % 7 !== 0)
     const settings: AuthoritySettings = {
-      echoes: hasEchoes ? { limitMs: LIMIT_MS, read } : undefined,
+      echoes: hasEchoes ? { limitMs: LIMIT_MS, read, hasFrozen: () => this.random() < 0.5 } : undefined,
       rule: MAJORITY,
       isDurable,
       hasArbiter: false,

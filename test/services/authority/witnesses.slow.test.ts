@@ -83,6 +83,38 @@ test('a holder that is cut off while echoes keep its lease aborts before its wor
   expect(await run.takeOverMs(second, [holder])).toBeLessThan(2 * FAST_MS)
 })
 
+test('a holder that is cut off while its own loop is blocked aborts before its work moves', async () => {
+  await using run = await holding(3)
+  const [, other, holder] = run.nodes as [Cluster, Cluster, Cluster]
+  run.test.network.blockLoop(holder.self.address)
+  await run.test.advance(3000)
+  run.test.cut(holder)
+  await run.test.advance(3000)
+  run.test.network.unblockLoop(holder.self.address)
+  expect(await run.takeOverMs(other, [holder])).toBeLessThan(FAST_MS)
+})
+
+test('a frozen process has sent no pings, and gets time for a renewal', async () => {
+  await using run = await holding(1)
+  const joiner = await run.test.add({ dataDir: false })
+  const { signal } = await run.test.advanceUntil(joiner.lock('report'))
+  for (const node of run.test.running) run.test.pause(node)
+  await run.test.advance(10_000)
+  for (const node of run.test.running) run.test.resume(node)
+  await run.test.advance(5000)
+  expect([run.aborted(), signal.aborted]).toEqual([[], false])
+})
+
+test.each([1, 3])('%i members restart together, and block right after their first grants', async (count) => {
+  await using run = await holding(count)
+  const { test } = run
+  for (const node of run.nodes) test.crash(node)
+  const nodes = await Promise.all(run.nodes.map((node) => test.restart(node)))
+  const locks = await test.advanceUntil(Promise.all(nodes.map((node) => node.lock(node.self.nodeId))))
+  await block(test, nodes, 10_000)
+  expect(locks.filter(({ signal }) => signal.aborted)).toEqual([])
+})
+
 test('a holder that sends but does not receive stops pinging, so its work moves before the limit', async () => {
   await using run = await holding(3)
   const [, other, holder] = run.nodes as [Cluster, Cluster, Cluster]

@@ -51,8 +51,13 @@ export class HeldLease {
     this.#extend(untilMs)
   }
 
-  /** Work that has no valid lease stays suspended, instead of being aborted, until a renewal has failed. */
-  awaitRenewal(nowMs: number): void {
+  /**
+   * Work that has no valid lease stays suspended, instead of being aborted, until a renewal has failed. Safety: if only
+   * the event loop was blocked, the witnesses decide while they can, so that a cut-off holder aborts before a takeover.
+   */
+  awaitRenewal(nowMs: number, hasFrozen: boolean): void {
+    const limitAtMs = (this.grant?.requestedAtMs ?? 0) + (this.#witnesses?.limitMs ?? 0)
+    if (!hasFrozen && nowMs + RENEWAL_TIMEOUT_MS < limitAtMs) return
     this.#resumedAtMs = nowMs
     this.abortAtMs = Math.max(this.untilMs, nowMs + RENEWAL_TIMEOUT_MS)
   }

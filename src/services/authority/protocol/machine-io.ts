@@ -35,7 +35,9 @@ export interface AuthoritySettings {
   /** U1: what this node's disk adds to its status while it has no record. */
   diskPast(): Pick<Status, 'awaits' | 'givenUp' | 'formerNodeIds'>
   /** W1 to W6. Undefined: this node has an arbiter, or its transport cannot echo. */
-  readonly echoes?: { readonly limitMs: number; read(uids: readonly Uid[]): readonly Echo[] } | undefined
+  readonly echoes?:
+    | { readonly limitMs: number; read(uids: readonly Uid[]): readonly Echo[]; hasFrozen(): boolean }
+    | undefined
   leaseMs(): number
   /** The lease time without R6. */
   longLeaseMs(): number

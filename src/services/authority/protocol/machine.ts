@@ -159,7 +159,7 @@ export class AuthorityMachine {
       this.resumedAtMs = nowMs
     }
     if (wasPaused && this.#lastStepAtMs < lease.untilMs) {
-      lease.awaitRenewal(nowMs)
+      lease.awaitRenewal(nowMs, this.#settings.echoes?.hasFrozen() ?? true)
       this.follower.hasNews = true
     }
     this.#lastStepAtMs = nowMs

@@ -84,7 +84,7 @@ export class NextRecord {
     if (record.previous !== undefined) next = this.#finishOrReverse(context, term, next)
     else if (stays) next = this.#withVoters(context, term, next)
     // Liveness: another record would restart the index copy of a joint one.
-    if (stays && isIsolating(next) && next.previous === undefined) {
+    if (stays && isIsolating(next) && (record.previous === undefined || next.previous === undefined)) {
       next = this.#witnesses.withoutOlder(context, next, term.grants)
       next = this.#witnesses.withNewest(context, next, `${record.term}.${record.version + 1}`)
     }
