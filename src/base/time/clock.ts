@@ -57,6 +57,11 @@ export function useUnslewedClock(nowMs: () => number): void {
 
 /** The default `maxslewrate` of chrony. */
 const SLEW_MAX = 1 / 12
+
+/** By how much a slew can change the rate of this clock. */
+export const slewOf = (clock: ShellClock): number =>
+  clock.loop === systemClock.loop && !unslewedMs ? SLEW_MAX : 0
+
 /** A slew delays a timer of this length by at most 23 ms. */
 const SHORT_TIMER_MS = 250
 

@@ -7,6 +7,7 @@
  * `AuthorityDriver` does its I/O. Rule numbers refer to docs/internals/rules.md.
  */
 import type { Uid } from '../../base/address.js'
+import { slewOf } from '../../base/time/clock.js'
 import type { AuthorityFacts, AuthorityWait } from '../../cluster/diagnostics/authority-facts.js'
 import type { Arbiter } from '../../cluster/lease/arbiter.js'
 import { AUTHORITY_TOPICS } from '../../cluster/lifecycle/arbiter-check.js'
@@ -400,6 +401,7 @@ export class Authority {
       isDurable: this.#register !== undefined && arbiter === undefined,
       hasArbiter: arbiter !== undefined,
       hasFastFailover: failoverAfterMs !== undefined || this.#hasShortLease,
+      slew: slewOf(runtime.clock),
       lacksMemory: storage === undefined && !mayForget,
       diskPast: () => this.#diskPast(),
       formation: runtime.formation,

@@ -18,6 +18,7 @@ const SETTINGS: Omit<AuthoritySettings, 'leaseMs' | 'longLeaseMs' | 'hasFastFail
   hasArbiter: false,
   isIndexBehind: () => false,
   lacksMemory: false,
+  slew: 0,
   // The witnesses keep no lease.
   echoes: { limitMs: 0, read: () => [], hasFrozen: () => true },
   diskPast: () => ({}),

@@ -93,10 +93,15 @@ class World {
         discarded: [],
         cluster: 'c',
       })
-      const rate = 1 + 0.019 * this.random()
+      const rate = (1 + 0.019 * this.random()) * (1 + (this.random() < 0.5 ? this.#slew : -this.#slew))
       return { index, isDurable, disk, rate, ...this.#process({ index, isDurable, disk }) }
     })
     this.#ping()
+  }
+
+  /** The seeds without echoes stand for nodes without the addon, whose clocks may be slewed. */
+  get #slew(): number {
+    return this.seed % 6 === 1 ? 1 / 12 : 0
   }
 
   #ping(): void {
@@ -166,6 +171,7 @@ class World {
       hasFastFailover: this.seed % 2 === 0 && (this.seed % 4 === 0 || upNumber % 4 !== 0),
       isIndexBehind: () => this.hosts[index]?.diskFault !== undefined,
       lacksMemory: false,
+      slew: this.#slew,
       diskPast: () => ({}),
       formation: {
         firstStart: () => ({

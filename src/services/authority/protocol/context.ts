@@ -14,7 +14,7 @@ export interface Context {
   readonly revocationTimes: RevocationTimes
   readonly exits: Exits
   readonly self: Member
-  /** The node's clock without its pauses. Waits use it, so that a pause never shortens one. */
+  /** The node's clock without its pauses and slew. Waits use it, so that a pause never shortens one. */
   readonly nowMs: number
   /** The lease time that this node asks for (R6, R7). */
   readonly leaseMs: number

@@ -120,8 +120,9 @@ export class Follower {
   granted(grant: Grant, nowMs: number): void {
     const [{ record }, { restsOn }] = [this.acceptor, this.lease]
     if (grant.history !== record?.history.id) return
+    // Safety: a clock that is slewed runs slow.
     this.lease.receive(
-      grant,
+      { ...grant, leaseMs: grant.leaseMs * (1 - this.settings.slew) },
       record.witnesses?.find(({ id }) => id === grant.witnesses),
       nowMs,
     )

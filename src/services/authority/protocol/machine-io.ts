@@ -26,6 +26,8 @@ export interface AuthoritySettings {
   readonly hasArbiter: boolean
   /** The work of an unreachable member moves when its lease has ended, even if it is not downed. */
   readonly hasFastFailover: boolean
+  /** By how much an NTP daemon can change the rate of this node's clock. It is 0 with the addon. */
+  readonly slew: number
   /** D4: it has no disk, and nobody has accepted that it forgets a history. */
   readonly lacksMemory: boolean
   readonly formation: Pick<

@@ -165,6 +165,11 @@ export class AuthorityMachine {
     this.#lastStepAtMs = nowMs
   }
 
+  /** The time for waits. Safety: it excludes this process's pauses, and never runs fast, even if the clock is slewed. */
+  #runningMs(clockMs: number): number {
+    return (clockMs - this.#pausedMs) / (1 + this.#settings.slew)
+  }
+
   #handleInput(input: AuthorityInput, nowMs: number): void {
     const role = this.#role
     switch (input.type) {
@@ -173,7 +178,7 @@ export class AuthorityMachine {
       case 'message':
         return this.#receive(input.from, input.message, input.ticket, nowMs)
       case 'status':
-        return this.#peers.receive(input.from, input.status, nowMs - this.#pausedMs)
+        return this.#peers.receive(input.from, input.status, this.#runningMs(nowMs))
       case 'unsupported':
         return this.#noteMismatch(input.from)
       case 'stored':
@@ -182,7 +187,7 @@ export class AuthorityMachine {
         if (role instanceof Coordinator) role.indexCopied(input.record, input.isCopied)
         return
       case 'arbiter':
-        return this.#arbiter?.receive(input.result, nowMs - this.#pausedMs)
+        return this.#arbiter?.receive(input.result, this.#runningMs(nowMs))
       case 'declining':
         this.#declining = input.uids
         return this.#choice.see(this.#view?.members ?? [], input.uids)
@@ -226,8 +231,8 @@ export class AuthorityMachine {
   }
 
   #chooseCoordinator(nowMs: number): void {
-    this.#choice.echoed(this.follower.lease.echoedAtMs - this.#pausedMs)
-    this.follower.follow(this.#choice.choose(nowMs - this.#pausedMs))
+    this.#choice.echoed(this.#runningMs(this.follower.lease.echoedAtMs))
+    this.follower.follow(this.#choice.choose(this.#runningMs(nowMs)))
   }
 
   #receive(from: Uid, message: Message, ticket: number, nowMs: number): void {
@@ -237,21 +242,22 @@ export class AuthorityMachine {
       if (message.type === 'accept' && message.isCommitted) this.#waitsSinceMs = undefined
       const isAccepted = this.follower.called(from, message, ticket, this.#mismatched.size === 0, nowMs)
       const accepted = isAccepted ? this.record : undefined
-      const untilMs = nowMs - this.#pausedMs + precedenceMs(accepted ? leaseLimitMs(accepted) : 0)
+      const untilMs = this.#runningMs(nowMs) + precedenceMs(accepted ? leaseLimitMs(accepted) : 0)
       return this.#choice.called(from, message, accepted, untilMs)
     }
     this.#emit({ type: 'reply', ticket, status: undefined })
     if (!isMember) return
     if (message.type === 'grant') this.#onGrant(from, message, nowMs)
-    else if (message.type === 'exit') this.#exits.announced(from, nowMs - this.#pausedMs)
+    else if (message.type === 'exit') this.#exits.announced(from, this.#runningMs(nowMs))
     else this.#peers.get(from)!.isDue = true
   }
 
   #onGrant(from: Uid, grant: Grant, nowMs: number): void {
+    const before = this.follower.lease.grant
     this.follower.granted(grant, nowMs)
-    if (!this.#settings.hasFastFailover || this.follower.lease.grant !== grant) return
+    if (!this.#settings.hasFastFailover || this.follower.lease.grant === before) return
     const other = from === this.#view?.self.uid ? undefined : from
-    this.#choice.granted(other, grant.leaseMs, nowMs - this.#pausedMs)
+    this.#choice.granted(other, grant.leaseMs, this.#runningMs(nowMs))
   }
 
   #noteMismatch(uid: Uid): void {
@@ -332,7 +338,7 @@ export class AuthorityMachine {
   }
 
   #contextOf({ self, members }: View, clockMs: number): Context {
-    const nowMs = clockMs - this.#pausedMs
+    const nowMs = this.#runningMs(clockMs)
     const isQuorumAtRisk = () => this.#isQuorumAtRisk
     const longLeaseMs = this.#settings.longLeaseMs()
     const wantedLeaseMs = () => (this.#peers.all.some(needsLongLease) ? longLeaseMs : this.#leaseMs)
@@ -358,7 +364,8 @@ export class AuthorityMachine {
       },
       retryMs: retryMs(members.length, this.#leaseMs),
       wakeAt: (atMs) => {
-        if (atMs > nowMs) this.#deadlineMs = Math.min(this.#deadlineMs, atMs + this.#pausedMs)
+        if (atMs > nowMs)
+          this.#deadlineMs = Math.min(this.#deadlineMs, atMs * (1 + this.#settings.slew) + this.#pausedMs)
       },
     }
   }
