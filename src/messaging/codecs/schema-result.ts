@@ -139,7 +139,9 @@ export function isFinal(result: unknown, payload: Payload, trip: RoundTrip): Now
 /** True if `part` is the plain data `whole`, except that its objects may lack fields. It may miss other equal values. */
 function isPart(part: unknown, whole: unknown, depth = 0): boolean {
   if (part === whole) return true
-  if (!isObject(part) || !isObject(whole) || depth > JSON_DEPTH_MAX) return false
+  // Speed: this repeats `isObject`, which saves each object two calls.
+  if (typeof part !== 'object' || typeof whole !== 'object' || !part || !whole) return false
+  if (depth > JSON_DEPTH_MAX) return false
   if (Array.isArray(part)) {
     if (!Array.isArray(whole) || part.length !== whole.length) return false
     for (let at = 0; at < part.length; at++) if (!isPart(part[at], whole[at], depth + 1)) return false
