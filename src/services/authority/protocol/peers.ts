@@ -168,7 +168,7 @@ export function idsOf(peers: readonly AnsweredPeer[]): ReadonlySet<string> {
   return new Set(peers.map(({ status }) => status.id))
 }
 
-/** W6: it runs release 0.9.0, or its transport cannot echo. */
+/** W6: it is not upgraded yet, or its transport cannot echo. */
 export function lacksEchoes({ status }: Peer): boolean {
   return status !== undefined && status.hasEchoes !== true
 }

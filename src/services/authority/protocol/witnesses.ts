@@ -93,7 +93,7 @@ export class WitnessKeeper {
     )
     const isSame = added.length === 0 && members.length === newest.members.length
     if (isSame && limitMs === newest.limitMs && (isSample === newest.isSample || limitMs === 0)) return record
-    // A member of 0.9.0 closes a link on which it is pinged.
+    // W6: a member that has not answered may lack echoes, and would then close a link on which it is pinged.
     if (added.some(({ uid }) => peers.get(uid)?.status === undefined)) return record
     return { ...record, witnesses: [...witnesses, { id, members, limitMs, isSample }] }
   }
