@@ -35,6 +35,15 @@ it('a lane that opens over a slow link is not relayed', async () => {
   expect(sumOf(test.nodes, 'lanesRelayed')).toBe(0)
 })
 
+it('the only relay also carries a lane that falls silent later', async () => {
+  await using test = await testCluster(3, { setup })
+  const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
+  await test.advanceUntil(a.request(b.self, 'size', LARGE))
+  test.cut(a, b)
+  await test.advanceUntil(a.request(b.self, 'size', 'x'))
+  expect(text(await test.advanceUntil(a.request(b.self, 'size', LARGE)))).toBe(String(LARGE.length))
+})
+
 it('round trips of 2.5 s replace no connection', async () => {
   await using test = await testCluster(3, { setup, dial: { connectTimeoutMs: 5000 } })
   const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]

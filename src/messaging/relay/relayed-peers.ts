@@ -280,10 +280,10 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
   }
 
   /**
-   * Picks random relay candidates, to spread the load. The current relays have just failed and are excluded.
+   * Picks random relay candidates, to spread the load. The relays of silent lanes have failed, and are excluded.
    */
   private pickCandidates(route: Route): Member[] {
-    const { vias } = route
+    const vias = route.silentLanes.map(({ socket }) => socket?.via)
     const all = this.candidates(route.link.association.uid).filter(({ uid }) => !vias.includes(uid))
     // Prefer members that are already connected, if there are enough of them.
     const connected = all.filter(({ uid }) => this.endpoint.plane.get(uid)?.hasSocket === true)
