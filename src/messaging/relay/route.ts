@@ -147,9 +147,10 @@ export class Route {
       this.silentTicksByLane[index] = isHeard || !awaitsAck(lane) ? 0 : this.silentTicksByLane[index]! + 1
       acked += lane.outbox.ackedPosition
     }
+    const before = this.silentTicks
     this.silentTicks = Math.max(this.silentTicksByLane[0]!, this.silentTicksByLane[1]!)
     this.stuckTicks = this.isWanted ? Math.min(this.silentTicks, this.stuckTicks + 1) : 0
-    this.searchedAt = Math.min(this.searchedAt, this.silentTicks)
+    if (this.silentTicks <= before) this.searchedAt = 0
     if (acked !== this.ackedAtLastTick) this.switchesWithoutProgress = 0
     this.ackedAtLastTick = acked
     if (this.cooldownTicks > 0) this.cooldownTicks -= 1
