@@ -9,6 +9,7 @@ import { type Choices, RECOVERY_MS, REJECTED, type World } from './world.js'
 /** These lie on both sides of the time after which a member is stalled, of a lease, and of the usual timeouts. */
 const EPISODES_MS = [1500, 3000, 6000, 12_000, 20_000, 20_000]
 const SLOW_LINK_MS = 400
+const DRAIN_STEP_MS = 50
 /** A lease renewal needs several loops. Without this gap, their blocks could add up to more than `maxLoopStallMs`. */
 const GAP_MIN_MS = 5000
 /** How long the backlog of an episode may last. */
@@ -84,6 +85,11 @@ async function slowLinks(world: World, fleet: Fleet, choices: Choices) {
     const end = beginSlowness(world)
     test.network.setLatency(side, 'any', { minMs, maxMs: SLOW_LINK_MS })
     await test.sleep(forMs)
+    // A queue drains gradually. Otherwise later packets would overtake those in flight, through a relay.
+    for (let maxMs = SLOW_LINK_MS - DRAIN_STEP_MS; maxMs > 0; maxMs -= DRAIN_STEP_MS) {
+      test.network.setLatency(side, 'any', { minMs: Math.min(minMs, maxMs), maxMs })
+      await test.sleep(4 * DRAIN_STEP_MS)
+    }
     test.network.setLatency(side, 'any', { minMs: plan.latencyMs / 5, maxMs: plan.latencyMs })
     end()
   }

@@ -53,7 +53,8 @@ export function isExempt(history: History, call: Call, endMs: number): boolean {
   if (had('missingVersion') && (isLedger(to) || to === GROUP)) return true
   // These are the application's mistakes, which a graceful run does not make.
   const hasStopped = (stopMs: number | undefined) => stopMs !== undefined && stopMs <= endMs
-  if (from.abandonsCalls && hasStopped(from.stopMs)) return true
+  // A shutdown waits for the calls of its process only briefly, so slowness can make it abandon them too.
+  if ((from.abandonsCalls || had('busy')) && hasStopped(from.stopMs)) return true
   return (
     kind !== 'session' &&
     (call.isMisaddressed === true || (!target?.isDraining && hasStopped(target?.stopMs)))

@@ -1,4 +1,5 @@
 /** Draws operations, and carries them out as the manual describes. A run can end with several releases in service. */
+import { SHUTDOWN_LIMITS } from '../../src/messaging/shutdown/limits.js'
 import { checkIndexAfterLeave } from './check-copies.js'
 import type { Fleet, Machine } from './fleet.js'
 import type { Call } from './history.js'
@@ -223,6 +224,10 @@ export class Deployer {
     // One-way messages keep arriving until the node closes, so their handlers can be in progress then.
     const isClean =
       result.reason === 'left' && (result.cutOff ?? []).every((topic) => ONE_WAY_TOPICS.includes(topic))
+    // A shutdown has its own deadline, of which the handover gets half. The others may then treat it as a crash.
+    const isLate = test.nowMs - process.stopMs >= SHUTDOWN_LIMITS.timeoutMs / 2
+    if (!isClean && isLate && history.had(['busy'], process.stopMs, test.nowMs))
+      history.begin('fault')(RECOVERY_MS)
     if (!isClean && !history.had(['fault', 'slow'], process.stopMs, test.nowMs))
       history.violate('a node leaves cleanly without a fault', `${process.name}: ${JSON.stringify(result)}`)
   }

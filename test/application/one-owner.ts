@@ -7,13 +7,20 @@ import type { World } from './world.js'
 
 const RETRY_MS = 1000
 
+/** A5: after a freeze, a holder has this long to renew its lease before it aborts. */
+const GRACE_MS = 3000
+
+/** A process that stands still can abort nothing. The previous release takes a blocked event loop for a freeze. */
+function canAbort({ isCrashed, isOld, paused, pauseEndsMs, blockEndMs }: Process, nowMs: number): boolean {
+  const inGrace = pauseEndsMs.some((endMs) => nowMs <= endMs + GRACE_MS && (isOld || endMs !== blockEndMs))
+  return !isCrashed && paused === undefined && !inGrace
+}
+
 /** Call it as a handler begins. */
 export function checkOwner({ history, test, unitOwners }: World, by: Process, context: UnitContext): void {
   const { name, fence } = context
   const last = unitOwners.get(name) ?? { by, context }
-  // A process that stands still can abort nothing.
-  const isRunning = !last.by.isCrashed && last.by.paused === undefined
-  if (fence > last.context.fence && isRunning && !last.context.signal.aborted)
+  if (fence > last.context.fence && canAbort(last.by, test.nowMs) && !last.context.signal.aborted)
     history.violate(
       'a signal aborts before a takeover',
       `${by.name} takes ${name} from ${last.by.name} at ${test.nowMs} ms`,
