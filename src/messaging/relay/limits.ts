@@ -9,8 +9,9 @@ export const RELAY_LIMITS = {
   silentTicks: 4,
   /**
    * Silence before a relay search starts. It doubles, up to the maximum, each time the peer was only slow.
+   * With `graceTicks`, it outlasts an ack over a link that takes 400 ms each way, however quick the search is.
    */
-  searchTicks: 5,
+  searchTicks: 8,
   searchTicksMax: 20,
   /** How long that longer threshold applies. */
   slowKeptMs: 30_000,
