@@ -119,7 +119,7 @@ groups:
             explain` shows the heartbeat delays. To tolerate them, raise `detection.detectWithinMs`.
 
       - alert: SkeinMessagesLost
-        expr: max by (skein_cluster, skein_node, reason) (rate(skein_dead_letters_total{reason!~"left|closed"}[3m])) > 0
+        expr: max by (skein_cluster, skein_node, reason) (rate(skein_dead_letters_total{reason!~"left|closed|undone"}[3m])) > 0
         for: 5m
         labels:
           severity: warning

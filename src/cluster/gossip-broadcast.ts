@@ -26,7 +26,7 @@ export function gossipBroadcast(
   if (turn === undefined) return supervisor.current.submit({ type: 'broadcast', name, bytes })
   const copy = new Uint8Array(bytes)
   turn.hold({
-    to: undefined,
+    to: supervisor,
     topic: name,
     bytes: copy.length,
     send: () => supervisor.node.broadcast(name, copy),

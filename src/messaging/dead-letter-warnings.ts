@@ -23,7 +23,7 @@ export function warnOfDeadLetter(
   describe = () => callEventText(letter, 'transport').text,
 ): void {
   const { reason, topic, peer } = letter
-  if (isAnswered(letter) || isRoutine(letter)) return
+  if (reason === 'undone' || isAnswered(letter) || isRoutine(letter)) return
   if (reason === 'noHandler')
     logger.warnOnce(
       'SKEIN_NO_HANDLER',

@@ -304,12 +304,7 @@ function requestInTurn<To, Out>(
   ...call: [AnyTopic, unknown, RequestOptions | undefined]
 ): Promise<Out> {
   const { requestTimeoutMs } = link.endpoint.options
-  return holdRequest(
-    turn,
-    { to: link, call: (...again) => peer[UNMEASURED]<Out>(...again) },
-    requestTimeoutMs,
-    ...call,
-  )
+  return holdRequest(turn, { call: (...again) => peer[UNMEASURED]<Out>(...again) }, requestTimeoutMs, ...call)
 }
 
 /** The back-pressure of a new `Peer` handle, without that of the handler that last got a message. */

@@ -10,7 +10,6 @@ import type { Uid } from '../../base/address.js'
 import { isSkeinError, SkeinError } from '../../base/errors.js'
 import { bindContext } from '../../base/platform/async-context.js'
 import { outboxesOf } from '../../messaging/messenger.js'
-import { holdingTurn } from '../../messaging/turns/running-turn.js'
 import type { Cluster } from '../../node/skein-node.js'
 import { FRAMEWORK_LIMITS as LIMITS } from './limits.js'
 
@@ -36,8 +35,7 @@ export function pacedSend(cluster: Cluster, to: Uid, bytes: number, write: Write
   const queue = QUEUES.get(cluster)?.get(to)
   if (queue !== undefined) return queue.add(write, bytes)
   try {
-    // Safety: a queue would send the later messages of a unit's handler before its save.
-    if (!write() && holdingTurn() === undefined) openQueue(cluster, to)
+    if (!write()) openQueue(cluster, to)
     return undefined
   } catch (error) {
     if (!isOutboxFull(error)) throw error

@@ -120,7 +120,6 @@ export class AllMembers {
     this.collectors.set(cancellation, collector)
     turn?.awaitsUntilEnd()
     const saved = turn?.request({
-      to: undefined,
       topic,
       limits: () => direct,
       start: async (leftMs) => {

@@ -50,7 +50,10 @@ export function callEventText(event: CallEvent, kind: NodeKind): EventText {
     case 'connectionRejected':
       return warn(rejectedText(event, kind))
     case 'deadLetter':
-      return { level: event.reason === 'closed' ? 'debug' : 'warn', text: deadLetterText(event, kind) }
+      return {
+        level: ['closed', 'undone'].includes(event.reason) ? 'debug' : 'warn',
+        text: deadLetterText(event, kind),
+      }
     case 'handlerFailed':
       return warn(
         `the handler of ${JSON.stringify(event.topic)} failed for ${nodeText(event.from)}: ${thrownText(event.error)}`,
@@ -125,6 +128,7 @@ export function topicText(topic: string): string {
 /** What happened to the messages. `peer` is the formatted peer of the letter. */
 export function fateText({ reason }: DeadLetter, peer: string, verb: 'was' | 'were'): string {
   if (reason === 'noHandler') return `from ${peer} found no handler`
+  if (reason === 'undone') return `${verb} dropped by the undo of a handler`
   return `to ${peer} ${verb} not delivered: ${reason}`
 }
 

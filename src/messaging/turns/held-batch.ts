@@ -1,6 +1,6 @@
 /**
  * Back-pressure for the messages that a turn holds. They reach their outbox all at once, so a handler that holds a
- * full batch for one recipient is asked to drain. Its `drain()` then acts as a request to that recipient does.
+ * full batch for one recipient is asked to drain. Its `drain()` then acts as a request to a unit does.
  */
 import { holdingTurn } from './running-turn.js'
 

@@ -3,24 +3,24 @@
  * handler.
  *
  * Speed: before Node.js 24, `AsyncLocalStorage` slows every promise of the process. So a variable names the turn
- * until the program shows a handler that may be asynchronous.
+ * until a unit with a state handles a message, or another unit shows an asynchronous handler.
  */
 import { AsyncLocalStorage } from 'node:async_hooks'
 import { types } from 'node:util'
 import { processWide } from '../../base/platform/process-wide.js'
 
-/** A call that a handler makes. Calls with the same `to` keep their order. */
-interface Call {
+export interface TurnMessage {
+  /** Messages to the same recipient keep their order. */
   readonly to: unknown
   readonly topic: string
-}
-
-export interface TurnMessage extends Call {
   readonly bytes: number
   send(): unknown
 }
 
-export interface TurnRequest<T> extends Call {
+export interface TurnRequest<T> {
+  /** If it is defined, the changes so far are saved, and the held messages to this recipient leave first. */
+  readonly to?: unknown
+  readonly topic: string
   /** The signal that the handler has passed. */
   readonly signal?: AbortSignal | undefined
   /** What bounds the wait for a save. */
@@ -35,7 +35,8 @@ export interface HeldAmount {
 }
 
 export interface RunningTurn {
-  readonly isOver: boolean
+  readonly isRunning: boolean
+  readonly isUndone: boolean
   /** True while the turn itself makes a call that it has intercepted. */
   readonly isCalling: boolean
   /** False if the unit has no state to save. */
@@ -50,17 +51,24 @@ export interface RunningTurn {
   chainHeader(): Readonly<Record<string, string>>
 }
 
-/** Speed: a call first reads `count`, the number of turns in progress, which costs it no function call. */
-export const TURNS = processWide('turns', {
+/**
+ * Speed: a call first reads `count`, which costs it no function call. It counts the turns in progress, and those that
+ * were undone, because nothing tells when their last branch ends.
+ */
+export const TURNS = processWide('runningTurns', {
   count: 0,
   current: undefined as RunningTurn | undefined,
-  storage: undefined as AsyncLocalStorage<RunningTurn> | undefined,
+  storage: undefined as AsyncLocalStorage<RunningTurn | undefined> | undefined,
 })
+
+function currentTurn(): RunningTurn | undefined {
+  return TURNS.current ?? TURNS.storage?.getStore()
+}
 
 /** A timer that outlives its handler belongs to no turn. */
 export function runningTurn(): RunningTurn | undefined {
-  const turn = TURNS.current ?? TURNS.storage?.getStore()
-  return turn?.isOver === false ? turn : undefined
+  const turn = currentTurn()
+  return turn?.isRunning === true ? turn : undefined
 }
 
 /** The turn that must see a request now, if any. */
@@ -68,19 +76,24 @@ export function requestingTurn(): RunningTurn | undefined {
   return TURNS.count === 0 || TURNS.current?.isCalling === true ? undefined : runningTurn()
 }
 
-/** The turn that must hold a one-way message now, if any. */
+/** The turn that must hold or drop a one-way message now, if any. */
 export function holdingTurn(): RunningTurn | undefined {
-  const turn = requestingTurn()
-  return turn?.holdsMessages === true ? turn : undefined
+  const turn = TURNS.current?.isCalling === true ? undefined : currentTurn()
+  return turn?.holdsMessages === true && (turn.isRunning || turn.isUndone) ? turn : undefined
+}
+
+/** Runs work that belongs to no message, although a handler may have caused it. */
+export function outsideTurns<T>(task: () => T): T {
+  return currentTurn() === undefined ? task() : inTurnNow(undefined, () => enterTurn(undefined, task))
 }
 
 /** Runs the code of a handler, and what it awaits, in a turn. */
-export function enterTurn<T>(turn: RunningTurn, task: () => T): T {
+export function enterTurn<T>(turn: RunningTurn | undefined, task: () => T): T {
   return TURNS.storage === undefined ? inTurnNow(turn, task) : TURNS.storage.run(turn, task)
 }
 
 /** Runs only the synchronous part of `task` in a turn. */
-export function inTurnNow<T>(turn: RunningTurn, task: () => T): T {
+export function inTurnNow<T>(turn: RunningTurn | undefined, task: () => T): T {
   const outer = TURNS.current
   TURNS.current = turn
   try {
@@ -97,14 +110,9 @@ export function followAwaits(): boolean {
   return true
 }
 
-/** Matches a chain of promises, and the helpers to which compilers reduce an `async` function. */
-const USES_PROMISES = /\.then\(|\bPromise\b|\b_+(await|async)/
-
-/** Any other handler shows that it is asynchronous only when it returns a promise. */
+/** For a unit without a state. Any other handler shows that it is asynchronous when it returns a promise. */
 export function noteHandler(handler: unknown): void {
-  if (TURNS.storage !== undefined || typeof handler !== 'function') return
-  if (types.isAsyncFunction(handler) || USES_PROMISES.test(Function.prototype.toString.call(handler)))
-    followAwaits()
+  if (types.isAsyncFunction(handler)) followAwaits()
 }
 
 /** Binds the rest of a handler, which runs after a promise, to the current turn. */

@@ -18,9 +18,9 @@ import { type RunningTurn, requestingTurn } from './running-turn.js'
 
 type Topic = string | AnyMessageType
 
-/** The recipient of a call, and the method that repeats it. */
+/** The method that repeats a call. For `to`, see `TurnMessage` and `TurnRequest`. */
 export interface Callee<Result> {
-  readonly to: unknown
+  readonly to?: unknown
   call(topic: Topic, payload: Payload, options: CallOptions | undefined): Result
 }
 
@@ -29,7 +29,7 @@ export function isUserTopic(topic: unknown): boolean {
   return typeof topic !== 'string' || !topic.startsWith(RESERVED_TOPICS)
 }
 
-/** `check` throws for a message that could never be sent. */
+/** `check` throws what the call would throw outside a turn. */
 export function holdSend(
   turn: RunningTurn,
   { to, call }: Callee<unknown>,
@@ -83,7 +83,6 @@ export function openInTurn(
   let now: (() => MessageStream) | undefined
   let isCanceled = false
   const opened = turn.request<MessageStream | undefined>({
-    to: undefined,
     topic,
     limits: () => ({ timeoutMs: options.timeoutMs ?? Number.POSITIVE_INFINITY, signal: options.signal }),
     async start(leftMs) {

@@ -55,6 +55,7 @@ const DEAD_LETTER_REASONS = all<DeadLetterReason>({
   unhandled: 0,
   expired: 0,
   replaced: 0,
+  undone: 0,
 })
 
 const WAIT_REASONS = all<AuthorityWait['reason']>({

@@ -416,6 +416,8 @@ class SessionHandle implements Session {
   /** The messages of a unit's handler enter the session only once its changes are saved. */
   #afterSends(start: () => Promise<void>): Promise<void> {
     const limits = () => ({ timeoutMs: Number.POSITIVE_INFINITY })
-    return requestingTurn()?.request({ to: this.#session, topic: SESSION_TOPIC, limits, start }) ?? start()
+    const turn = requestingTurn()
+    const to = turn?.heldFor(this.#session) && this.#session
+    return turn?.request({ to, topic: SESSION_TOPIC, limits, start }) ?? start()
   }
 }

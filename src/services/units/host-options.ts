@@ -37,7 +37,7 @@ export interface HostOptions<State> {
    */
   readonly abandonAfterMs?: number | undefined
   /**
-   * Whether each message is saved before its response and calls leave, and undone if it throws. An undo restores
+   * Whether each message is saved before its response and one-way messages leave, and undone if it throws. An undo restores
    * the last snapshot, and restarts `run`. Default: true.
    */
   readonly autoSave?: boolean | undefined

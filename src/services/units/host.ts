@@ -11,7 +11,7 @@ import { wrapHandler } from './delivery/in-place.js'
 import type { HostOptions, StandByOptions } from './host-options.js'
 import { UNIT_LIMITS } from './limits.js'
 import { type Save, withReceipt } from './save.js'
-import { snapshotUnit } from './turns/snapshot-unit.js'
+import { PersistedUnit, SnapshotState, type UnitDefinition } from './turns/persisted-unit.js'
 import type { Turn } from './turns/turn.js'
 import type { UnitProgram } from './unit.js'
 import type { UnitService } from './unit-service.js'
@@ -58,7 +58,7 @@ export function host<State>(units: UnitService, name: string, options: HostOptio
   refuseGenerator(options.handle, 'handle')
   noteHandler(options.handle)
   const autoSave = flag(options.autoSave ?? true, 'autoSave')
-  const start = autoSave ? snapshotUnit(options, () => units.supervisor(name)?.copies()) : startOf(options)
+  const start = autoSave ? savingStartOf(units, options) : startOf(options)
   return offerPersisted(units, name, 'home', options, start, autoSave)
 }
 
@@ -106,6 +106,20 @@ export function handleOf(units: UnitService, name: string): HostedUnit {
 
 export function abandonTimeOf({ abandonAfterMs }: { readonly abandonAfterMs?: number | undefined }) {
   return abandonAfterMs === undefined ? undefined : interval(abandonAfterMs, 'abandonAfterMs')
+}
+
+function savingStartOf<State>(units: UnitService, options: HostOptions<State>): UnitProgram['start'] {
+  const definition: UnitDefinition<State> = {
+    hooks: options,
+    rules: { autoSave: true, undoOnError: true, background: options.run && 'run', hasHooks: true },
+    async open(slot, context) {
+      const bytes = slot.record()
+      const value = await (bytes ? options.restore(new Uint8Array(bytes), context) : options.create(context))
+      return new SnapshotState(value, options, slot)
+    },
+  }
+  return (context, stored, saveState, mailbox) =>
+    new PersistedUnit(definition, units, context, stored, saveState!, mailbox).start()
 }
 
 function startOf<State>(options: HostOptions<State>): UnitProgram['start'] {

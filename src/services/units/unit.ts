@@ -4,6 +4,7 @@ import type { X509Certificate } from 'node:crypto'
 import type { Payload } from '../../messaging/bytes.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
 import type { MessageContext } from '../../messaging/types.js'
+import type { Mailbox } from './delivery/mailbox.js'
 import type { SaveKind, UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
 import type { DrainingShard } from './sharding/handoff-drain.js'
@@ -19,7 +20,7 @@ export interface UnitContext {
    * and have the receiver reject lower tokens: a paused process can briefly continue after a failover.
    */
   readonly fence: number
-  /** Aborts when the unit must stop: on a handoff, a failure, shutdown or the loss of the lease. */
+  /** Aborts when the unit must stop: on a handoff, a failure, shutdown or the loss of the lease. For a singleton or job, also on an undo. */
   readonly signal: AbortSignal
   /** The headers of the current message. Read them inside `handle`; they are empty at other times. */
   readonly headers: MessageHeaders
@@ -37,9 +38,10 @@ export interface UnitContext {
    */
   ready(): Promise<void>
   /**
-   * Saves the current state without waiting for the handler, for use in `handle` and `run`. A later throw returns
-   * to this point. Resolves with the version, or with undefined if the state is unchanged. Rejects with
-   * `ERR_SKEIN_FENCED` or `_STORAGE`, or with `_INVALID_OPTION` if there is no state to store.
+   * Saves the current state. In a handler, it commits the changes and messages so far, and a later throw returns to
+   * this point. Elsewhere, as in `run`, it first waits for a running handler to end. Resolves with the version, or with
+   * undefined if the state is unchanged. Rejects with `ERR_SKEIN_FENCED` or `_STORAGE`, or with `_INVALID_OPTION` if
+   * there is no state to store.
    */
   readonly save: Save
 }
@@ -84,8 +86,6 @@ export interface RunningUnit {
     | undefined
   /** The background work. It should resolve soon after the signal aborts. */
   readonly work?: Promise<void> | undefined
-  /** Rejects if the unit must restart from its last snapshot. */
-  readonly failure?: Promise<never>
   /** A unit that has this drains before an orderly stop. */
   readonly interrupt?: DrainingShard['interrupt']
   readonly stop?: (() => void | Promise<void>) | undefined
@@ -112,10 +112,11 @@ export interface UnitProgram {
   fault?(): string | undefined
   /** Called for each message that is refused because the unit is stopping. */
   refused?(unit: string, bytes: Uint8Array): void
-  /** `saveState` is for units that implement `save`. It is undefined if the unit is not persisted. */
+  /** `saveState` and `mailbox` are for units that implement `save`. The former is undefined if the unit is not persisted. */
   start(
     context: UnitContext,
     snapshot: Uint8Array | undefined,
     saveState: SaveState | undefined,
+    mailbox: Mailbox,
   ): RunningUnit | Promise<RunningUnit>
 }

@@ -27,14 +27,13 @@ interface Call {
   outcome: 'succeeded' | 'threw' | 'unhandled' | 'unknown'
 }
 
-/** The debit comes first, so that each announcement follows a change. */
 function drawSteps(choices: Choices): Step[] {
   const steps: Step[] = ['debit', 'credit']
-  const insert = (step: Step, from: number) => steps.splice(choices.between(from, steps.length), 0, step)
-  for (const step of ANNOUNCEMENTS) if (choices.chance(0.5)) insert(step, 1)
-  if (choices.chance(0.4)) insert('wait', 0)
-  if (choices.chance(0.2)) insert('request', 0)
-  if (choices.chance(0.3)) insert('throw', 0)
+  const insert = (step: Step) => steps.splice(choices.between(0, steps.length), 0, step)
+  for (const step of ANNOUNCEMENTS) if (choices.chance(0.5)) insert(step)
+  if (choices.chance(0.4)) insert('wait')
+  if (choices.chance(0.2)) insert('request')
+  if (choices.chance(0.3)) insert('throw')
   return steps
 }
 
@@ -48,8 +47,6 @@ function violationOf({ steps, outcome }: Call, parts: number, isHeard: boolean):
   if (outcome === 'succeeded' && parts !== 2) return 'an acknowledged booking is stored once'
   if ((outcome === 'threw' || outcome === 'unhandled') && parts > 0) return 'a failed call leaves no change'
   if (isHeard && (parts !== 2 || steps.includes('throw'))) return 'a message announces only a stored booking'
-  // A request saves the changes so far, and a crash keeps them.
-  if (steps.includes('request')) return undefined
   return parts === 0 || (parts === 2 && !steps.includes('throw')) ? undefined : 'a booking is all or nothing'
 }
 

@@ -82,13 +82,17 @@ export function openBank(node: Cluster, test: TestCluster, heard: Set<number>): 
       }
     },
   })
+  /** Its saves must not store a part of a booking. */
+  async function run(_: Books, { signal, save }: UnitContext): Promise<void> {
+    while (!signal.aborted) await test.sleep(40).then(() => save().catch(() => {}))
+  }
   if (node.self.nodeId === 'node-0')
     node.host('branch', { create: empty, restore: decode, snapshot: encode, handle })
   return {
     anna: accounts.entity('anna'),
     ben: accounts.entity('ben'),
     till: tills.entity('till'),
-    vault: node.singleton('vault', { state: empty(), handle }),
+    vault: node.singleton('vault', { state: empty(), handle, run }),
     branch: node.unit('branch'),
   }
 }

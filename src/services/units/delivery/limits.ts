@@ -10,6 +10,8 @@ export const DELIVERY_LIMITS = {
   /** The same for all units together. */
   heldMessagesMax: 32_768,
   heldBytesMax: 64 * 1024 * 1024,
+  /** How often a committed message tries a full outbox again. It waits for at most `unitTimeoutMs`. */
+  outboxRetryMs: 10,
   /** Exponential back-off after an owner has refused a message. A new owner is tried at once. */
   retryMinMs: 100,
   retryMaxMs: 2000,

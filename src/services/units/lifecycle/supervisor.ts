@@ -457,7 +457,8 @@ export class UnitSupervisor {
     saveState: SaveState | undefined,
   ): Promise<RunningUnit> {
     try {
-      const started = this.#program.start(context, snapshot && new Uint8Array(snapshot.bytes), saveState)
+      const stored = snapshot && new Uint8Array(snapshot.bytes)
+      const started = this.#program.start(context, stored, saveState, this.#mailbox)
       const { abandonAfterMs, mayRunInStart } = this.#program
       if (abandonAfterMs === undefined || mayRunInStart === true) return await started
       const late = () => abandoned(this.name, `start within abandonAfterMs (${abandonAfterMs} ms)`)
@@ -490,10 +491,10 @@ export class UnitSupervisor {
         incarnation.unit.snapshotPhase,
       ),
     )
-    const { work, failure = stopped } = incarnation.unit
+    const { work } = incarnation.unit
     // The unit keeps handling messages after its background work has returned.
     const failed = work === undefined ? stopped : work.then(() => stopped)
-    await Promise.race([stopped, snapshotFailed, failed, failure])
+    await Promise.race([stopped, snapshotFailed, failed])
     await work?.catch((error) => {
       if (!signal.aborted) throw error
     })
@@ -511,9 +512,11 @@ export class UnitSupervisor {
     this.#timer = clock.schedule(Math.max(0, dueMs - clock.nowMs()), async () => {
       const startedMs = clock.nowMs()
       try {
-        await this.#saveAs('automatic', (snapshot) =>
-          this.#withTurnTimeout(this.#mailbox.turn(snapshot, true)),
-        )
+        await this.#saveAs('automatic', (snapshot) => {
+          const turn = this.#mailbox.turn(snapshot, true)
+          // If each message is saved, a slow one leaves nothing unsaved.
+          return this.#program.savesBeforeResponse === true ? turn : this.#withTurnTimeout(turn)
+        })
       } catch (error) {
         if (isCode(error, 'ERR_SKEIN_STORAGE') || isCode(error, 'ERR_SKEIN_TIMEOUT'))
           this.#warn(error, 'the snapshot failed; the previous one remains')

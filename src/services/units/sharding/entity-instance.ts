@@ -4,18 +4,25 @@
  */
 import { SkeinError } from '../../../base/errors.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
-import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
+import { inCleanContext } from '../../../base/platform/async-context.js'
+import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import { isBytes, isThenable, notBytes } from '../../../messaging/bytes.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
-import { noteHandler } from '../../../messaging/turns/running-turn.js'
+import { noteHandler, outsideTurns } from '../../../messaging/turns/running-turn.js'
 import { type Mailbox, showCertificate } from '../delivery/mailbox.js'
-import { unlessFenced } from '../lifecycle/errors.js'
+import { isCode, unlessFenced } from '../lifecycle/errors.js'
 import { nothingToSave, withReceipt } from '../save.js'
 import type { TurnResult } from '../state/held-response.js'
 import type { LiveState, StateSlot } from '../state/live-state.js'
 import { readOnlyTest } from '../state/read-only.js'
 import type { SaveGate } from '../state/save-gate.js'
-import { type SnapshotSlot, SnapshotState } from '../turns/snapshot-state.js'
+import {
+  type CommitRules,
+  Commits,
+  discardedError,
+  type InstanceSlot,
+  type InstanceState,
+} from '../turns/commits.js'
 import type { Turn } from '../turns/turn.js'
 import type { UnitAnswer, UnitContext } from '../unit.js'
 import { pathOf } from '../unit-names.js'
@@ -44,17 +51,21 @@ export interface InstancePorts {
   readonly snapshots: SnapshotUse
   readonly copies: () => readonly string[] | undefined
   hasShardStopped(): boolean
+  /** Starts the next instance, within a turn of the entity's mailbox. */
+  restart(id: string): Promise<unknown> | undefined
   failed(id: string, error: unknown): void
 }
 
-export class EntityInstance implements StateSlot, SnapshotSlot {
+const SNAPSHOT_RULES: CommitRules = { autoSave: true, undoOnError: true, hasHooks: true }
+
+export class EntityInstance implements StateSlot, InstanceSlot {
   readonly context: EntityContext
   /** Undefined for an entity with hand-written snapshots. */
   state: LiveState | undefined
-  /** True after an undo of a hand-written state. The next message needs another instance. */
-  isDiscarded = false
-  /** Defined if a hand-written snapshot is saved with each message. */
-  #snapshots: SnapshotState | undefined
+  /** Undefined if a hand-written snapshot is not saved with each message. */
+  commits: Commits | undefined
+  /** True if the instance has saved since its latest message began. */
+  hasSaved = false
   #readsOnly: ((message: Uint8Array) => boolean) | undefined
   readonly #mailbox: Mailbox
   readonly #ports: InstancePorts
@@ -66,6 +77,8 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
   #lastRecorded = 0
   /** Its last snapshot was undefined. */
   #isStateless = false
+  /** It has asked to be passivated, so an undo does not start it again. */
+  #isLeaving = false
   /** The record that this instance has left. */
   #finalRecord: Uint8Array | undefined
 
@@ -100,6 +113,10 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
     return this.#phase === 'starting'
   }
 
+  get isDiscarded(): boolean {
+    return this.commits?.isDiscarded === true
+  }
+
   /** True if the next message needs another instance: after an undo, or after the signal of a draining shard. */
   get mustRestart(): boolean {
     return this.isDiscarded || this.context.signal.aborted
@@ -115,7 +132,7 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
         `true, because ${this.id} has a snapshot() and its factory declares no third parameter for it. Pass false to store nothing`,
       )
     if (entity.snapshot !== undefined && snapshots === 'eachMessage') {
-      this.#snapshots = new SnapshotState(this)
+      this.commits = new Commits(this.#snapshotState(), this, SNAPSHOT_RULES)
       this.#readsOnly = readOnlyTest(entity.handle)
     }
     this.#entity = entity
@@ -127,44 +144,55 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
   /** Runs `handler`, which is the entity's `handle` or its in-place variant. */
   handle(turn: Turn, handler: RunningEntity['handle'], message: Uint8Array): NowOrLater<TurnResult> {
     const entity = this.#entity
+    this.hasSaved = false
     if (this.state !== undefined) return handler.call(entity, message, turn)
-    const call = () => handler.call(entity, message) as NowOrLater<UnitAnswer>
-    if (this.#snapshots === undefined) return turn.run(call)
-    return this.#snapshots.respond(turn, call, this.#readsOnly!(message))
+    const call = (_?: unknown, bytes = message) => handler.call(entity, bytes) as NowOrLater<UnitAnswer>
+    if (this.commits === undefined) return turn.run(call)
+    return this.commits.respond(turn, message, this.#readsOnly!(message), call)
+  }
+
+  #snapshotState(): InstanceState {
+    return {
+      prepare() {},
+      capture: () => this.#takeSnapshot(),
+      captureTurn: (isReadOnly) => (isReadOnly ? undefined : this.collect()),
+      differs: async (isReadOnly) =>
+        !isReadOnly && !isSameState(stateOf(this.id, await this.#entity?.snapshot?.()), this.record()),
+    }
   }
 
   /** Settles when the messages so far are saved or undone. */
   get pending(): Promise<void> | undefined {
-    return (this.state ?? this.#snapshots)?.pending
+    return this.commits?.pending
   }
 
   /** The record without the changes of a running handler, which may still throw. */
   get settledRecord(): Uint8Array | undefined {
-    const saver = this.state ?? this.#snapshots
-    return saver === undefined ? this.record() : saver.settledRecord(this.record())
+    return this.commits === undefined ? this.record() : this.commits.settledRecord
   }
 
   record(): Uint8Array | undefined {
     return this.#ports.states.of(this.id)
   }
 
-  differs(): NowOrLater<boolean> {
-    return whenDone(
-      () => this.#entity?.snapshot?.(),
-      (snapshot) => !isSameState(stateOf(this.id, snapshot), this.record()),
-      () => true,
-    )
+  /** As after a move, an entity that is not stored starts only with its next message. */
+  discard(record: Uint8Array | undefined): void {
+    const { states, failed, restart } = this.#ports
+    if (this.#phase === 'stopped') return
+    if (record !== this.record() || this.#isLeaving) states.put(this.id, record, this.#isLeaving)
+    const replace = async () => {
+      await this.endForRestart()
+      if (!this.#isLeaving && this.record() !== undefined) await restart(this.id)
+    }
+    inCleanContext(() => this.afterMessage(replace)).catch((error) => failed(this.id, error))
   }
 
-  discard(record: Uint8Array | undefined): void {
-    const { states, failed } = this.#ports
-    if (this.#phase === 'stopped') return
-    this.isDiscarded = true
-    states.put(this.id, record, false)
-    this.#mailbox.turn(() => this.stop(), true).catch((error) => failed(this.id, error))
+  afterMessage<T>(task: () => T): Promise<T> {
+    return this.#mailbox.turn(task, true)
   }
 
   put(record: Uint8Array | undefined): void {
+    if (this.isDiscarded) throw discardedError(this.id)
     if (this.#phase === 'stopped') throw stoppedError(this.id)
     this.#ports.states.put(this.id, record, this.#phase === 'passivating')
   }
@@ -181,17 +209,18 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
 
   /** Records a deletion or a new alarm after the current turn, in case no handler has made that change. */
   captureSoon(): void {
-    const capture = () => (this.#phase === 'running' ? this.state?.captureMetadata() : undefined)
+    const capture = () => (this.entity && !this.isDiscarded ? this.state?.captureMetadata() : undefined)
     if (this.#phase === 'stopped') this.#ports.failed(this.id, stoppedError(this.id))
-    else this.#mailbox.turn(capture, true).catch((error) => this.#ports.failed(this.id, error))
+    else this.afterMessage(capture).catch((error) => this.#ports.failed(this.id, error))
   }
 
   /** Passivates the entity after its current message. Queued messages go to the next instance. */
   async passivate(isNext = true): Promise<void> {
     if (this.#phase === 'stopped') return
-    await this.#mailbox
-      .turn(() => this.#passivateNow(), isNext)
-      .catch((error) => this.#ports.failed(this.id, error))
+    this.#isLeaving = true
+    await outsideTurns(() => this.#mailbox.turn(() => this.#passivateNow(), isNext)).catch((error) =>
+      this.#ports.failed(this.id, error),
+    )
   }
 
   /** Call it within a turn of the mailbox. The instance keeps running if its state cannot be recorded. */
@@ -232,8 +261,14 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
     this.#phase = phase
     try {
       if (entity === undefined) return
-      if (state === undefined) await entity.stop?.()
-      else if (await state.stop(entity.stop)) await this.#write().catch(unlessFenced)
+      const record = this.record()
+      await entity.stop?.()
+      if (state === undefined || this.isDiscarded) return
+      await (entity.stop === undefined ? state.captureMetadata() : state.capture())
+      if (record !== this.record()) await this.write().catch(unlessFenced)
+    } catch (error) {
+      // The hook of a discarded instance may await a `save()`, which rejects.
+      if (!this.isDiscarded || !isCode(error, 'ERR_SKEIN_FENCED')) throw error
     } finally {
       this.#phase = 'stopped'
       this.#finalRecord = this.#ports.states.of(this.id)
@@ -246,21 +281,21 @@ export class EntityInstance implements StateSlot, SnapshotSlot {
     const { gate, states } = this.#ports
     if (gate === undefined) throw this.#nothingToSave('notRemembered')
     if (this.isStarting && state === undefined) throw this.#nothingToSave('starting')
-    if (this.isDiscarded) throw stoppedError(id)
+    if (this.isDiscarded) throw discardedError(id)
     const hasStopped = this.#phase === 'stopped'
     // A stopped instance can only confirm the record that it has left. Recording another one throws.
     if (hasStopped && (this.#entity === undefined || state?.isDeleted || states.of(id) !== this.#finalRecord))
       throw stoppedError(id)
     // The next message could modify the snapshot before it is copied.
     this.#mailbox.deferNext()
-    const write = () => this.#write()
-    const saver = state ?? (this.#phase === 'running' ? this.#snapshots : undefined)
-    if (saver === undefined) await this.#takeSnapshot()
-    const version = await (saver?.save(write) ?? write())
+    const commits = state !== undefined || this.#phase === 'running' ? this.commits : undefined
+    if (commits === undefined) await this.#takeSnapshot()
+    const version = await (commits?.save() ?? this.write())
+    this.hasSaved = true
     return hasStopped ? undefined : version
   }
 
-  #write(): Promise<number | undefined> {
+  write(): Promise<number | undefined> {
     if (this.#isStateless) return Promise.reject(this.#nothingToSave('noSnapshot'))
     if (this.#ports.hasShardStopped()) return Promise.reject(stoppedError(this.id))
     return this.#ports.gate!.save(this.id)

@@ -16,7 +16,7 @@ export interface ShardedOptions {
    */
   readonly remember?: boolean | undefined
   /**
-   * Whether an entity's `snapshot` is saved with each message, before its response and calls leave. A message that
+   * Whether an entity's `snapshot` is saved with each message, before its response and messages leave. A message that
    * throws or cannot be saved is then undone: the entity restarts from its last snapshot. Default: true.
    */
   readonly autoSave?: boolean | undefined

@@ -131,7 +131,11 @@ export class Entities {
     const gate = saveState && new SaveGate(states, saveState)
     this.#gate = gate
     const hasShardStopped = () => this.#hasStopped
-    this.#instancePorts = { context, states, gate, copies, failed, snapshots, hasShardStopped }
+    const restart = (id: string) => {
+      const resident = this.#residents.get(id)!
+      return resident.entity || context.signal.aborted ? undefined : this.#createEntity(resident)
+    }
+    this.#instancePorts = { context, states, gate, copies, failed, snapshots, hasShardStopped, restart }
     if (typeof factory !== 'function' && factory.hasAlarms && alarms !== undefined)
       this.#alarms = new Alarms({
         ...alarms,
@@ -499,10 +503,12 @@ export class Entities {
 
   #markStale(resident: Resident, error: unknown): void {
     this.#touched?.add(resident)
+    // A handler that delays the snapshot is reported as hung. That is no failure if the entity's state is saved.
+    const isSlow = isCode(error, 'ERR_SKEIN_TIMEOUT')
+    if (isSlow && (this.#ports.snapshots === 'eachMessage' || resident.instance?.hasSaved)) return
     resident.isStale = true
     this.#ports.failed(resident.id, error)
-    // A handler that delays the snapshot is reported as hung.
-    if (resident.entity !== undefined && !this.#context.signal.aborted && !isCode(error, 'ERR_SKEIN_TIMEOUT'))
+    if (resident.entity !== undefined && !this.#context.signal.aborted && !isSlow)
       this.#ports.faults?.failed('save', this.#context.name, resident.id, error)
   }
 

@@ -5,50 +5,29 @@
  */
 
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
-import type { Turn, TurnState } from '../turns/turn.js'
-import { type Output, UnsavedTurns } from '../turns/unsaved-turns.js'
-import type { UnitAnswer } from '../unit.js'
+import type { InstanceState, StateRecord } from '../turns/commits.js'
 import { AssignmentWatch } from './assignments.js'
-import { HeldResponse, keptAnswer, type TurnResult, throwing } from './held-response.js'
 import { matchesOutline, type Outline, outlineOf } from './outline.js'
 import type { LoadedState, StateType } from './state-type.js'
 import { readRecord, type StoredRecord, writeRecord, writtenAs } from './stored-record.js'
-import { UndoPoint } from './undo-point.js'
-import { freeze, restoreInto } from './values.js'
+import { freeze } from './values.js'
 
 /** The place of one record in the snapshot of a unit. */
 export interface StateSlot {
+  readonly id: string
+  record(): StateRecord
   /** Takes over the bytes, for the next write. Undefined deletes the record. */
-  put(record: Uint8Array | undefined): void
-  /** See `SaveGate.whenSaved`. */
-  whenSaved(): Promise<unknown> | undefined
-}
-
-/** Adds its own changes to each `context.save()`. */
-export interface SaveParticipant {
-  joinSave<T>(save: () => Promise<T>): Promise<T>
-}
-
-/** The fields of `LiveState` that a capture sets. */
-interface Capture {
-  readonly sequence: number
-  readonly record: StoredRecord | undefined
-  readonly body: Uint8Array
-  readonly isPlain: boolean
-  readonly isDeletionCaptured: boolean
+  put(record: StateRecord): void
 }
 
 /** Safety: a getter can start a capture within another, whose encoding is still in the scratch buffer. */
 let captureDepth = 0
 
-export class LiveState implements TurnState {
+export class LiveState implements InstanceState<object> {
   alarmAtMs: number | undefined
   isDeleted = false
-  /** True if `run` shares the state with the handlers. */
-  hasRun = false
   /** True once the state was found changed without a message or a save. */
   changesByItself = false
-  saveParticipant: SaveParticipant | undefined
   readonly #type: StateType
   readonly #owner: string
   readonly #slot: StateSlot
@@ -72,18 +51,6 @@ export class LiveState implements TurnState {
   /** The handlers in a row that have left the state unchanged. From the second on, it has an outline. */
   #unchangedCount = 0
   #outline: Outline | undefined
-  /** Counts the captures that have changed the slot. */
-  #sequence = 0
-  /** Defined from the start of a handler until its result is held. A read-only one has no point. */
-  #turn: Turn | undefined
-  #undoPoint: UndoPoint<Capture> | undefined
-  readonly #unsaved = new UnsavedTurns<UndoPoint<Capture>>((point, error) => this.#lose(point, error))
-  /** The latest failed save that has undone messages, and whether the object still has their changes. */
-  #loss: { readonly error: unknown; isInValue: boolean } | undefined
-  /** The loss that was the latest when the current handler got its state. */
-  #lossAtPrepare: object | undefined
-  /** Defined while such changes are being removed. */
-  #recovering: Promise<void> | undefined
   /** A handler has run since the last capture, or that capture has failed. */
   #mayDiffer = false
   /** A frozen copy of the last capture, once a read-only handler has needed it. */
@@ -182,9 +149,7 @@ export class LiveState implements TurnState {
    * it, so it must neither see nor make an unsaved change.
    */
   prepare(isReadOnly: boolean): NowOrLater<object> {
-    const { autoSave, undoOnError, format } = this.#type
-    if (this.#loss?.isInValue) return andThen(this.#recover(), () => this.prepare(isReadOnly))
-    this.#lossAtPrepare = this.#loss
+    const { autoSave, format } = this.#type
     if (this.#isVolatile) return andThen(this.captureVolatile(), () => this.prepare(isReadOnly))
     if (isReadOnly && autoSave) {
       const body = this.#body
@@ -196,106 +161,26 @@ export class LiveState implements TurnState {
         })
       )
     }
-    // An undo must not discard what background work has done before this message.
-    const capturesFirst = undoOnError && (this.hasRun || this.changesByItself)
-    return capturesFirst ? andThen(this.#captureOrUndo(), () => this.value) : this.value
+    return this.value
   }
 
-  /** Runs a handler within a turn of the mailbox. Its answer or error is held until the state is saved. */
-  respond(turn: Turn, handler: () => NowOrLater<UnitAnswer>, isReadOnly: boolean): NowOrLater<TurnResult> {
+  captureTurn(isReadOnly: boolean): NowOrLater<void> {
+    if (isReadOnly) return this.captureMetadata()
     const { autoSave, undoOnError, isComputed } = this.#type
-    const point = isReadOnly ? undefined : new UndoPoint(this.#lastCapture())
-    const finish = (respond: () => UnitAnswer, hasFailed: boolean) => {
-      turn.end()
-      const isUndone = hasFailed && undoOnError
-      if (isUndone) turn.failRequests()
-      this.#mayDiffer ||= !isReadOnly
-      // The result of a `state` function is stored with the first handler that may write.
-      const isNew = isComputed && !isReadOnly && this.#record === undefined
-      const needsCapture = ((autoSave || undoOnError) && !isReadOnly) || isNew || this.hasNewMetadata
-      if (!needsCapture && !isReadOnly) this.#type.copyForeignFields(this.#value)
-      if (!needsCapture) return this.#hold(turn, respond, isUndone)
-      return whenDone(
-        () => (isUndone ? this.#undo(point) : this.#captureOrUndo(point, isNew)),
-        () => this.#hold(turn, respond, isUndone),
-        // The handler's own error is the more useful one, unless it shows a state that cannot be saved.
-        (error) => this.#hold(turn, hasFailed && !this.#mayDiffer ? respond : throwing(error), true),
-      )
-    }
-    const answered = (answer: UnitAnswer) => {
-      const kept = keptAnswer(answer)
-      return finish(() => kept, false)
-    }
-    this.#turn = turn
-    this.#undoPoint = point
-    // Without `autoSave` and an undo, nothing can take back what a message shows.
-    const begin = () => turn.begin(handler, autoSave || undoOnError ? this : undefined)
-    return whenDone(begin, answered, (error) =>
-      andThen(undoOnError && !isReadOnly ? turn.abandonRequests() : undefined, () =>
-        finish(throwing(error), true),
-      ),
-    )
+    this.#mayDiffer = true
+    // The result of a `state` function is stored with the first handler that may write.
+    const isNew = isComputed && this.#record === undefined
+    if (autoSave || undoOnError || isNew || this.hasNewMetadata) return this.capture(isNew)
+    this.#type.copyForeignFields(this.#value)
   }
 
-  /** Implements `context.save()`: captures the state, and then calls `write`. */
-  async save<T>(write: () => Promise<T>): Promise<T> {
-    const saving =
-      this.saveParticipant?.joinSave(() => this.#captureAndWrite(write)) ?? this.#captureAndWrite(write)
-    this.#undoPoint?.follow(saving)
-    return (await saving).result
-  }
-
-  async #captureAndWrite<T>(write: () => Promise<T>) {
-    const [earlier, messages] = [this.pending, this.#turn?.messagesSoFar()]
-    const capture = await andThen(this.capture(true), () => this.#lastCapture())
-    const result = await write()
-    // If the save of an earlier message fails, its undo takes this capture back too.
-    if (earlier !== undefined) await earlier
-    messages?.release()
-    return { capture, result }
-  }
-
-  /** See `UnsavedTurns.pending`. */
-  get pending(): Promise<void> | undefined {
-    return this.#unsaved.pending
-  }
-
-  /** The record to which a throw would return. `latest` may have the changes that a handler's request has saved. */
-  settledRecord(latest: Uint8Array | undefined): Uint8Array | undefined {
-    const capture = this.#undoPoint?.capture
-    const isLatest = capture === undefined || capture.sequence === this.#sequence || this.#isTurnLost
-    return isLatest ? latest : bytesOf(capture)
-  }
-
-  /** True if the running handler has seen changes that a failed save has undone since. */
-  get #isTurnLost(): boolean {
-    return this.#turn !== undefined && this.#loss !== this.#lossAtPrepare
-  }
-
-  isChanged(): boolean {
-    const point = this.#undoPoint
-    if (point === undefined) return this.hasNewMetadata
-    return point.capture.sequence !== this.#sequence || this.#differs()
-  }
-
-  captureSoFar(): NowOrLater<void> {
-    if (!this.#type.autoSave) return undefined
-    if (this.#undoPoint === undefined) return this.captureMetadata()
-    return this.capture(this.#type.isComputed && this.#record === undefined)
-  }
-
-  whenSaved(output?: Output, point?: UndoPoint<Capture>): Promise<unknown> | undefined {
-    if (this.#isTurnLost) return Promise.reject(this.#loss!.error)
-    return this.#unsaved.add(this.#type.autoSave ? this.#slot.whenSaved() : undefined, output, point)
-  }
-
-  /** Runs the `stop` hook. Returns true if the slot has changed, and must be written. */
-  async stop(hook: (() => unknown) | undefined): Promise<boolean> {
-    await this.#recover()
-    const sequence = this.#sequence
-    await hook?.()
-    await (hook === undefined ? this.captureMetadata() : this.capture())
-    return sequence !== this.#sequence
+  differs(isReadOnly: boolean): boolean {
+    if (isReadOnly || this.hasNewMetadata) return this.hasNewMetadata
+    if (this.#assignments?.isAssigned === true) return true
+    if (this.#matchesOutline()) return false
+    const { format } = this.#type
+    const body = format.encodeLive(this.#value, this.#owner, false)
+    return !isSame(body, this.#body) || format.isPlain(this.#value) !== this.#isPlain
   }
 
   /** Captures the state between messages. */
@@ -312,8 +197,6 @@ export class LiveState implements TurnState {
    * state counts as changed. Throws or rejects with `ERR_SKEIN_INVALID_STATE`.
    */
   capture(isExplicit = false): NowOrLater<void> {
-    if (this.#isTurnLost) throw this.#loss!.error
-    if (this.#loss?.isInValue) return andThen(this.#recover(), () => this.capture(isExplicit))
     if (this.#capturing !== undefined) {
       const again = () => this.capture(isExplicit)
       return this.#capturing.then(again, again)
@@ -349,13 +232,11 @@ export class LiveState implements TurnState {
       (isExplicit && (record?.version !== type.version || !this.#isStored(body, record)))
     const deleted = type.deletedIn(value, record?.deleted)
     const replaces = isChanged ? this.#body : undefined
-    const loss = this.#loss
     const omitted = isChanged ? this.#omitted : undefined
     const checked = omitted
       ? omitted.check(value, body, this.#body)
       : type.format.check(value, body, replaces, this.#owner)
     const captured = andThen(checked, (isPlain) => {
-      if (loss !== this.#loss) throw this.#loss!.error
       const hasNewAlarm = alarmAtMs !== record?.alarmAtMs
       if (isChanged || (hasNewAlarm && record === undefined)) {
         this.#isVolatile = false
@@ -404,14 +285,12 @@ export class LiveState implements TurnState {
   #captureDeletion(): void {
     if (this.#isDeletionCaptured) return
     this.#slot.put(undefined)
-    this.#sequence += 1
     this.#isDeletionCaptured = true
   }
 
   #put(record: StoredRecord): StoredRecord {
     const bytes = writeRecord(record)
     this.#slot.put(bytes)
-    this.#sequence += 1
     this.#record = writtenAs(record, bytes)
     return this.#record
   }
@@ -432,129 +311,6 @@ export class LiveState implements TurnState {
     this.#assignments?.end()
     this.#assignments = undefined
   }
-
-  /** A failed save returns to the turn's undo point, if the turn has changed the state. */
-  #hold(turn: Turn, respond: () => UnitAnswer, isUndone: boolean): TurnResult {
-    const point = this.#undoPoint
-    const isChanged = !isUndone && point !== undefined && point.capture.sequence !== this.#sequence
-    if (isUndone) {
-      turn.failRequests()
-      turn.dropMessages()
-    }
-    const saved = this.whenSaved(turn.messagesSoFar(), isChanged ? point : undefined)
-    if (this.#isTurnLost) this.#loss!.isInValue = true
-    this.#turn = undefined
-    this.#undoPoint = undefined
-    if (this.#loss?.isInValue) this.#recoverSoon()
-    return saved === undefined ? respond() : new HeldResponse(saved, respond)
-  }
-
-  /** Without `undoOnError`, an invalid state stays if an undo could also discard the work of `run` or of earlier messages. */
-  #captureOrUndo(point?: UndoPoint<Capture>, isExplicit = false): NowOrLater<void> {
-    const { autoSave, undoOnError } = this.#type
-    if (!undoOnError && (this.hasRun || !autoSave)) return this.capture(isExplicit)
-    return whenDone(
-      () => this.capture(isExplicit),
-      () => {},
-      (error) => this.#undo(point).then(throwing(error)),
-    )
-  }
-
-  /** Returns to the last capture, and from there to `point`, unless a `save()` stores that capture. */
-  async #undo(point: UndoPoint<Capture> | undefined): Promise<void> {
-    while (this.#capturing !== undefined) await this.#capturing.catch(() => {})
-    const sequence = this.#sequence
-    // Speed: most handlers throw before they change anything.
-    if (this.#differs()) await this.#restore()
-    else this.#mayDiffer = false
-    if (point === undefined) return
-    await point.settled(sequence)
-    // A failed save of an earlier message has gone back further.
-    if (point.capture.sequence >= sequence || this.#isTurnLost) return
-    this.#rollBack(point.capture)
-    await this.#restore()
-  }
-
-  /** Whether the object or the metadata differ from the last capture. */
-  #differs(): boolean {
-    if (this.hasNewMetadata || this.#assignments?.isAssigned === true) return true
-    if (this.#matchesOutline()) return false
-    const { format } = this.#type
-    try {
-      const body = format.encodeLive(this.#value, this.#owner, false)
-      return !isSame(body, this.#body) || format.isPlain(this.#value) !== this.#isPlain
-    } catch {
-      return true
-    }
-  }
-
-  /** Undoes the messages of a failed save. A running handler keeps its object until it ends, and then fails. */
-  #lose(point: UndoPoint<Capture>, error: unknown): void {
-    this.#rollBack(point.capture)
-    this.#loss = { error, isInValue: true }
-    if (this.#turn === undefined) this.#recoverSoon()
-  }
-
-  /** After an error, the next message tries again and reports it. */
-  #recoverSoon(): void {
-    const ignore = () => {}
-    whenDone(() => this.#recover(), ignore, ignore)
-  }
-
-  #recover(): NowOrLater<void> {
-    const loss = this.#loss
-    if (this.#recovering !== undefined || loss?.isInValue !== true) return this.#recovering
-    const recovered = andThen(this.#restore(), () => {
-      loss.isInValue = false
-    })
-    this.#recovering = recovered?.finally(() => {
-      this.#recovering = undefined
-    })
-    return this.#recovering
-  }
-
-  #lastCapture(): Capture {
-    return {
-      sequence: this.#sequence,
-      record: this.#record,
-      body: this.#body,
-      isPlain: this.#isPlain,
-      isDeletionCaptured: this.#isDeletionCaptured,
-    }
-  }
-
-  /** A failed save may have reached a disk, so the earlier record is written again. */
-  #rollBack(capture: Capture): void {
-    const { record, body, isPlain, isDeletionCaptured } = capture
-    this.#slot.put(bytesOf(capture))
-    this.#record = record
-    this.#body = body
-    this.#isPlain = isPlain
-    this.#isDeletionCaptured = isDeletionCaptured
-    this.#view = undefined
-    this.#outline = undefined
-    this.#sequence += 1
-  }
-
-  #restore(): NowOrLater<void> {
-    const { format } = this.#type
-    this.isDeleted = this.#isDeletionCaptured
-    this.alarmAtMs = this.#record?.alarmAtMs
-    return andThen(format.restore(this.#body, this.#isPlain, this.#owner), (restored) => {
-      this.#endWatch()
-      this.#value = restoreInto(this.#value, restored)
-      // The schema may have reordered or transformed the fields, which is not a change by user code.
-      const body = format.encode(this.#value, this.#owner)
-      if (!isSame(body, this.#body)) this.#body = new Uint8Array(body)
-      this.#omitted?.follow(this.#record!, this.#body, this.#value)
-      this.#mayDiffer = false
-      this.#watchAssignments()
-    })
-  }
-}
-
-function bytesOf({ record, isDeletionCaptured }: Capture): Uint8Array | undefined {
-  return record === undefined || isDeletionCaptured ? undefined : writeRecord(record)
 }
 
 function isSame(a: Uint8Array, b: Uint8Array): boolean {

@@ -20,13 +20,14 @@ export interface StateOptions<State extends object> {
   /** `'structured'` also stores values such as `Date`, `Map` and `bigint`. Default: `'json'`. */
   readonly encoding?: 'json' | 'structured' | undefined
   /**
-   * Whether a changed state is saved before the handler's response and calls leave. If false, it is saved every
+   * Whether a changed state is saved before the handler's response and messages leave. If false, it is saved every
    * `intervalMs`, at a handoff and by `context.save()`. Default: true.
    */
   readonly autoSave?: boolean | undefined
   /**
-   * Whether a throw undoes the handler's changes since its last `save()`, and drops its messages. Default: true. With
-   * `autoSave: false` it is false, because an undo needs the state to be serialized after each message.
+   * Whether a throw undoes the message: skein drops its one-way messages, and starts a new instance from the last
+   * commit. Default: true. With `autoSave: false` it is false, because an undo needs the state to be serialized after
+   * each message.
    */
   readonly undoOnError?: boolean | undefined
   /**
@@ -80,7 +81,7 @@ export interface StatefulShardedOptions<State extends object, Context = Stateful
    * they take turns beyond 4,096 small or 256 large states. One that was found changed is always included.
    */
   readonly snapshotIdle?: boolean | undefined
-  /** Called each time the entity starts on a node, before its first message. If it throws, the start fails. */
+  /** Called for each instance, also after an undo, before its first message. If it throws, the start fails. */
   readonly start?: ((state: State, context: Context) => unknown) | undefined
   /**
    * Handles the alarm of `context.setAlarm()`, between messages and at least once. It wakes a passivated entity.
@@ -95,7 +96,7 @@ export interface StatefulShardedOptions<State extends object, Context = Stateful
   readonly alarmConcurrency?: number | undefined
   /** Handles one message at a time: `dispatch(on(type, (value, state, context) => response))`. */
   readonly handle: (state: State, bytes: Uint8Array, context: Context) => UnitAnswer | Promise<UnitAnswer>
-  /** Called when the entity stops on this node, after its last message. Its changes are saved. */
+  /** Called when the entity stops on this node, after its last message. Its changes are saved, except in an undo. */
   readonly stop?: ((state: State, context: Context) => void | Promise<void>) | undefined
 }
 
@@ -103,11 +104,11 @@ export interface StatefulShardedOptions<State extends object, Context = Stateful
 export interface StatefulSingletonOptions<State extends object>
   extends StateOptions<State>,
     Pick<HostOptions<State>, 'handle' | 'stop' | 'intervalMs' | 'abandonAfterMs'> {
-  /** Called each time the unit starts on a node, before `run` and the first message. */
+  /** Called for each instance, also after an undo, before `run` and the first message. */
   readonly start?: ((state: State, context: UnitContext) => unknown) | undefined
   /**
    * Background work, which calls `context.save()` to store its progress. It should return soon after
-   * `context.signal` aborts. If it throws, the unit restarts from its last snapshot.
+   * `context.signal` aborts. If it throws, the unit restarts from its last snapshot. An undo restarts it too.
    */
   readonly run?: ((state: State, context: UnitContext) => void | Promise<void>) | undefined
 }

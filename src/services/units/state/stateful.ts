@@ -1,25 +1,22 @@
 /** Reads the declarations that have a `state`. */
 import { callable } from '../../../base/options/checks.js'
+import { refuseGenerator } from '../../../base/options/generator.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../../base/options/reader.js'
-import { wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import { type HostedUnit, offerPersisted } from '../host.js'
-import { unlessFenced } from '../lifecycle/errors.js'
-import { type SaveReceipt, withReceipt } from '../save.js'
-import type { StoredVersion } from '../state-versions.js'
-import type { RunningUnit, UnitContext, UnitProgram } from '../unit.js'
+import type { CommitRules } from '../turns/commits.js'
+import { PersistedUnit, type UnitDefinition } from '../turns/persisted-unit.js'
+import type { UnitProgram } from '../unit.js'
 import type { UnitService } from '../unit-service.js'
-import { LiveState, type StateSlot } from './live-state.js'
+import { LiveState } from './live-state.js'
 import type {
   StatefulHostOptions,
   StatefulShardedOptions,
   StatefulSingletonOptions,
   StateOptions,
 } from './options.js'
-import { SaveGate } from './save-gate.js'
 import { StateType } from './state-type.js'
 import { type TypedEntities, typedEntities } from './typed-entity.js'
-import { type HandlerScope, typedHandler } from './typed-handler.js'
 
 const COMMON = {
   state: true,
@@ -67,7 +64,9 @@ export function entitiesWithState(
   options: StatefulShardedOptions<object>,
 ): { readonly reader: Reader; readonly factory: TypedEntities; readonly type: StateType } {
   const { reader, type } = readStateOptions(units, name, options, KEYS.sharded)
-  return { reader, type, factory: typedEntities(name, type, options, units.date) }
+  checkHandler(options.handle)
+  const factory = typedEntities(name, type, rulesOf(type, options), options, units.date)
+  return { reader, type, factory }
 }
 
 export function unitWithState(
@@ -77,22 +76,15 @@ export function unitWithState(
   options: StatefulHostOptions<object>,
 ): HostedUnit {
   const { type } = readStateOptions(units, name, options, KEYS[kind])
-  const start = typedUnit(
-    name,
-    type,
-    options,
-    () => units.supervisor(name)?.copies(),
-    (context) => units.trackVersion(context, type.version),
-  )
-  return offerPersisted(
-    units,
-    name,
-    kind === 'host' ? 'home' : 'oldest',
-    options,
-    start,
-    options.autoSave !== false,
-    type,
-  )
+  if (options.handle !== undefined) checkHandler(options.handle)
+  const start: UnitProgram['start'] = (context, stored, saveState, mailbox) => {
+    const version = units.trackVersion(context, type.version)
+    version.observe(stored)
+    version.loaded()
+    const definition = { ...definitionOf(name, type, options), observe: version.observe }
+    return new PersistedUnit(definition, units, context, stored, saveState!, mailbox).start()
+  }
+  return offerPersisted(units, name, kind === 'host' ? 'home' : 'oldest', options, start, type.autoSave, type)
 }
 
 function readStateOptions(
@@ -109,57 +101,40 @@ function readStateOptions(
   return { reader, type: new StateType(name, options, reader, units.runtime.publish, units.runtime.logger) }
 }
 
-/** A singleton or job with a `state`. Its snapshot is one record. */
-function typedUnit(
+function checkHandler(handle: unknown): void {
+  const expected = 'dispatch(on(type, (value, state) => response), ...), in the same options as state'
+  if (typeof handle !== 'function') throw new InvalidOptionError('handle', handle, expected)
+  refuseGenerator(handle, 'handle')
+}
+
+function rulesOf(
+  { autoSave, undoOnError }: StateType,
+  { start, run, stop }: Partial<Record<'start' | 'run' | 'stop', unknown>>,
+): CommitRules {
+  const background = run ? 'run' : start ? 'start' : undefined
+  return { autoSave, undoOnError, background, hasHooks: background !== undefined || stop !== undefined }
+}
+
+function definitionOf(
   name: string,
   type: StateType,
   options: StatefulSingletonOptions<object>,
-  copies: () => SaveReceipt['copies'],
-  trackVersion: (context: UnitContext) => StoredVersion,
-): UnitProgram['start'] {
-  const { start, run, stop } = options
-  const handle = options.handle === undefined ? undefined : typedHandler(options.handle)
-  return async (context, stored, saveState): Promise<RunningUnit & HandlerScope<UnitContext>> => {
-    const version = trackVersion(context)
-    version.observe(stored)
-    version.loaded()
-    let record = stored
-    const snapshot = { revision: 0, checkpoint: () => wholeCheckpoint(record ?? state.placeholder()) }
-    const gate = new SaveGate(snapshot, saveState!)
-    const slot: StateSlot = {
-      put(bytes) {
-        record = bytes
-        version.observe(bytes)
-        snapshot.revision += 1
-        gate.changed(name)
-      },
-      whenSaved: () => gate.whenSaved(name),
-    }
-    const state: LiveState = await LiveState.open(type, name, name, slot, stored)
-    state.keepWhatIsShown()
-    const save = () => state.save(() => gate.save(name))
-    // The supervisor sets the headers on this object.
-    Object.assign(context, { save: withReceipt(save, copies) })
-    if (start !== undefined) {
-      await start(state.value, context)
-      await state.capture()
-    }
-    state.hasRun = run !== undefined
-    if (state.hasRun) await state.captureVolatile()
-    return {
-      state,
-      context,
-      handle,
-      async save(kind, inTurn) {
-        await inTurn(async () => (kind === 'explicit' ? state.capture(true) : state.poll()))
-        return gate.saveAll(kind)
-      },
-      work: run && (async () => run(state.value, context))(),
-      stop:
-        stop &&
-        (async () => {
-          if (await state.stop(() => stop(state.value))) await gate.save(name).catch(unlessFenced)
-        }),
-    }
+): UnitDefinition<object, LiveState> {
+  return {
+    hooks: options,
+    rules: rulesOf(type, options),
+    savesStop: true,
+    async open(slot) {
+      const state = await LiveState.open(type, name, name, slot, slot.record())
+      state.keepWhatIsShown()
+      return state
+    },
+    async start(state, context) {
+      if (options.start !== undefined) {
+        await options.start(state.value, context)
+        await state.capture()
+      }
+      if (options.run !== undefined) await state.captureVolatile()
+    },
   }
 }

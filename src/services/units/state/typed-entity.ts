@@ -2,15 +2,17 @@
 import { types } from 'node:util'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
-import { noteHandler } from '../../../messaging/turns/running-turn.js'
+import { wrapHandler } from '../delivery/in-place.js'
 import type { UnitDate } from '../sharding/alarms.js'
 import type { EntityInstance, RunningEntity } from '../sharding/entity-instance.js'
+import { type CommitRules, Commits } from '../turns/commits.js'
 import type { Turn } from '../turns/turn.js'
 import type { TurnResult } from './held-response.js'
-import { LiveState, type SaveParticipant } from './live-state.js'
+import { LiveState } from './live-state.js'
 import type { AlarmTime, ClockedEntityContext, StatefulShardedOptions } from './options.js'
+import { readOnlyTest } from './read-only.js'
 import type { StateType } from './state-type.js'
-import { type HandlerScope, typedHandler } from './typed-handler.js'
+import { alarmOf } from './stored-record.js'
 
 /** What the entities of one name share. */
 interface Declaration extends Pick<StatefulShardedOptions<object>, 'start' | 'alarm' | 'stop'> {
@@ -24,32 +26,58 @@ export interface TypedEntities {
   start(instance: EntityInstance, stored: Uint8Array | undefined): Promise<RunningEntity>
 }
 
+/**
+ * The calls of `setAlarm()` and `delete()` that a hook makes while an alarm is due. They wait for the hook to
+ * succeed, so that the alarm is retried after a throw or a crash.
+ */
+interface DeferredCalls {
+  /** The next alarm. */
+  alarmAtMs: number | undefined
+  hasSetAlarm?: boolean
+  isDeleted?: boolean
+}
+
+const NO_BYTES = new Uint8Array()
 /** The latest time that a `Date` can have. */
 const DATE_MAX_MS = 8.64e15
 
 export function typedEntities(
   name: string,
   type: StateType,
+  rules: CommitRules,
   { handle, start, alarm, stop }: StatefulShardedOptions<object>,
   date: UnitDate,
 ): TypedEntities {
-  noteHandler(alarm)
-  const declaration = { handle: typedHandler(handle), start, alarm, stop, dateMs: date.nowMs }
+  const readsOnly = readOnlyTest(handle)
+  // All instances share this method.
+  const method = wrapHandler(
+    handle,
+    (inner) =>
+      function (this: TypedEntity, borrowed: Uint8Array, turn: Turn) {
+        const { commits, context } = this
+        return commits.respond(turn, borrowed, readsOnly(borrowed), (value, bytes) =>
+          inner(value, bytes, context),
+        )
+      },
+  )
+  const declaration = { handle: method, start, alarm, stop, dateMs: date.nowMs }
   return {
     hasAlarms: alarm !== undefined,
     async start(instance, stored) {
       const { id } = instance
       if (date.joining !== undefined) await date.joining
       const state = await LiveState.open(type, id, `${name}/${id}`, instance, stored)
+      const commits = new Commits(state, instance, rules)
       instance.state = state
-      const entity = new TypedEntity(declaration, instance, state)
+      instance.commits = commits
+      const entity = new TypedEntity(declaration, instance, state, commits)
       if (start !== undefined) await entity.start()
       return entity
     },
   }
 }
 
-class TypedEntity implements RunningEntity, HandlerScope<ClockedEntityContext> {
+class TypedEntity implements RunningEntity {
   readonly handle: RunningEntity['handle']
   readonly context: ClockedEntityContext
   /** Defined while `alarm` runs, or `start` with a due alarm. */
@@ -60,7 +88,8 @@ class TypedEntity implements RunningEntity, HandlerScope<ClockedEntityContext> {
   constructor(
     private readonly declaration: Declaration,
     private readonly instance: EntityInstance,
-    readonly state: LiveState,
+    private readonly state: LiveState,
+    readonly commits: Commits<object>,
   ) {
     this.handle = declaration.handle
     // The shard sets the headers on the instance's context, so this must be the same object.
@@ -81,7 +110,7 @@ class TypedEntity implements RunningEntity, HandlerScope<ClockedEntityContext> {
     const hook = () => start?.(state.value, context)
     if (dueAtMs === undefined || dueAtMs > dateMs()) await hook()
     else
-      await this.#deferring(hook, new DeferredCalls(state, dueAtMs), ({ alarmAtMs: atMs }) => {
+      await this.#deferring(hook, { alarmAtMs: dueAtMs }, ({ alarmAtMs: atMs }) => {
         if (atMs === undefined) state.alarmAtMs = undefined
         else if (atMs !== dueAtMs) this.#successor = { dueAtMs, atMs }
       })
@@ -96,28 +125,35 @@ class TypedEntity implements RunningEntity, HandlerScope<ClockedEntityContext> {
     const dueAtMs = state.alarmAtMs
     await state.captureMetadata()
     await admit()
-    // A failed save may have undone messages meanwhile.
-    const value = await state.prepare(false)
     // `start` or a timer may have changed it.
     if (state.isDeleted || dueAtMs === undefined || dueAtMs !== state.alarmAtMs || dueAtMs > dateMs()) return
-    const nextAtMs = this.#successor?.dueAtMs === dueAtMs ? this.#successor.atMs : undefined
-    return state.respond(turn, () => this.#fire(value, new DeferredCalls(state, nextAtMs)), false)
+    const deferred: DeferredCalls = {
+      alarmAtMs: this.#successor?.dueAtMs === dueAtMs ? this.#successor.atMs : undefined,
+    }
+    // A save applies the deferred calls, because the saved alarm must belong to the saved state.
+    const beforeSave = () => {
+      if (deferred.hasSetAlarm) state.alarmAtMs = deferred.alarmAtMs
+      state.isDeleted ||= deferred.isDeleted === true
+    }
+    return this.commits.respond(turn, NO_BYTES, false, (value) => this.#fire(value, deferred), beforeSave)
   }
 
-  /** It is synchronous if the handler is, so that such a program needs no `AsyncLocalStorage`. */
   #fire(value: object, deferred: DeferredCalls): NowOrLater<void> {
-    const { state, context } = this
+    const { state, commits, context } = this
     const { alarm } = this.declaration
     const apply = ({ alarmAtMs, isDeleted }: DeferredCalls) => {
       state.alarmAtMs = alarmAtMs
       if (isDeleted) this.#delete()
     }
+    // Even without an undo, only the calls that a successful save has stored outlast a throw.
     const onError = (error: unknown) =>
-      andThen(deferred.discardUnsaved(), () => {
-        if (state.isDeleted) this.#delete()
+      andThen(commits.saves, () => {
+        const record = commits.settledRecord
+        state.alarmAtMs = alarmOf(record)
+        if (record === undefined) this.#delete()
+        else if (!commits.isDiscarded) state.undelete()
         throw error
       })
-    state.saveParticipant = deferred
     return whenDone(
       () => this.#deferring(() => alarm?.(value, context), deferred, apply),
       () => {},
@@ -132,19 +168,15 @@ class TypedEntity implements RunningEntity, HandlerScope<ClockedEntityContext> {
 
   /** Calls `apply` as the deferral ends. After another `await`, it could overwrite a call by background work. */
   #deferring(hook: () => unknown, deferred: DeferredCalls, apply: (result: DeferredCalls) => void) {
-    const end = () => {
-      this.#deferred = undefined
-      this.state.saveParticipant = undefined
-    }
     this.#deferred = deferred
     return whenDone(
       hook,
       () => {
-        end()
+        this.#deferred = undefined
         apply(deferred)
       },
       (error) => {
-        end()
+        this.#deferred = undefined
         throw error
       },
     )
@@ -176,6 +208,7 @@ class TypedEntity implements RunningEntity, HandlerScope<ClockedEntityContext> {
       )
     const target = this.#deferred ?? this.state
     target.alarmAtMs = when === null ? undefined : timeOf(when, dateMs())
+    if (this.#deferred !== undefined) this.#deferred.hasSetAlarm = true
     this.instance.captureSoon()
   }
 }
@@ -188,65 +221,4 @@ function timeOf(when: AlarmTime, nowMs: number): number {
       : Number.NaN
   if (atMs <= DATE_MAX_MS) return Math.max(0, Math.ceil(atMs))
   throw new InvalidOptionError('setAlarm', when, 'a valid Date, { afterMs } with a finite number, or null')
-}
-
-type Metadata = Pick<LiveState, 'alarmAtMs' | 'isDeleted'>
-
-/**
- * The calls of `setAlarm()` and `delete()` that a hook makes while an alarm is due. They wait for the hook to
- * succeed, so that the alarm is retried after a throw or a crash. Within `alarm`, a successful `save()` applies
- * them too, because the saved alarm must belong to the saved state.
- */
-class DeferredCalls implements SaveParticipant {
-  isDeleted = false
-  #alarmAtMs: number | undefined
-  #hasSetAlarm = false
-  /** What the last save has put into the state. */
-  #staged: Metadata | undefined
-  /** What the last successful save has stored. It resolves when no save is pending. */
-  #saved: Metadata | Promise<Metadata>
-
-  /** `alarmAtMs` is the next alarm, unless the hook sets another. */
-  constructor(
-    private readonly state: LiveState,
-    alarmAtMs: number | undefined,
-  ) {
-    this.#alarmAtMs = alarmAtMs
-    this.#saved = { alarmAtMs: state.alarmAtMs, isDeleted: false }
-  }
-
-  get alarmAtMs(): number | undefined {
-    return this.#alarmAtMs
-  }
-
-  set alarmAtMs(atMs: number | undefined) {
-    this.#alarmAtMs = atMs
-    this.#hasSetAlarm = true
-  }
-
-  joinSave<T>(save: () => Promise<T>): Promise<T> {
-    if (!this.#hasSetAlarm && !this.isDeleted) return save()
-    const { alarmAtMs } = this.#hasSetAlarm ? this : this.state
-    const [staged, earlier] = [{ alarmAtMs, isDeleted: this.isDeleted }, this.#saved]
-    this.#staged = staged
-    Object.assign(this.state, staged)
-    const saving = save()
-    this.#saved = saving.then(
-      () => staged,
-      () => earlier,
-    )
-    return saving
-  }
-
-  /** Takes back the calls that only a failed save has applied. Call it after the hook has thrown. */
-  discardUnsaved(): NowOrLater<void> {
-    const { state } = this
-    const [staged, saved] = [this.#staged, this.#saved]
-    if (staged === undefined) return undefined
-    return andThen(saved, ({ alarmAtMs, isDeleted }) => {
-      // Background work may have set another alarm meanwhile.
-      if (state.alarmAtMs === staged.alarmAtMs) state.alarmAtMs = alarmAtMs
-      if (staged.isDeleted && !isDeleted) state.undelete()
-    })
-  }
 }

@@ -1,5 +1,5 @@
-/** Copies and restores the objects of a typed state. */
-import { isDeepStrictEqual, types } from 'node:util'
+/** Copies and freezes the objects of a typed state. */
+import { types } from 'node:util'
 
 export type Fields = Record<string, unknown>
 
@@ -103,28 +103,4 @@ export function freeze<T>(value: T): T {
   Object.freeze(value)
   for (const child of isCollection(value) ? value.values() : Object.values(value)) freeze(child)
   return value
-}
-
-/**
- * Gives `target` the content of `source`, because background work may refer to it. Unchanged fields keep their
- * objects too. Returns `source` if `target` cannot be modified from outside.
- */
-export function restoreInto(target: object, source: object): object {
-  if (types.isMap(target) && types.isMap(source)) {
-    target.clear()
-    for (const [key, item] of source) target.set(key, item)
-  } else if (types.isSet(target) && types.isSet(source)) {
-    target.clear()
-    for (const item of source) target.add(item)
-  } else if ((Array.isArray(target) || isPlainObject(target)) && Object.isExtensible(target)) {
-    const former = new Map(Object.entries(target))
-    for (const key of former.keys()) delete (target as Fields)[key]
-    if (Array.isArray(target)) target.length = (source as unknown[]).length
-    for (const [key, restored] of Object.entries(source)) {
-      const value = isDeepStrictEqual(former.get(key), restored) ? former.get(key) : restored
-      // An assignment would treat the key `__proto__` as the prototype.
-      Object.defineProperty(target, key, { value, enumerable: true, writable: true, configurable: true })
-    }
-  } else return source
-  return target
 }

@@ -1,51 +1,53 @@
 /**
- * One run of a unit's handler, for a message or an alarm. Nothing that the handler sends through skein leaves before
- * the state that it may show is saved:
+ * One run of a unit's handler, for a message or an alarm. It holds the handler's calls for `Commits`:
  *
- * - A one-way message waits until the handler has ended and its changes are saved. An undo drops it.
- * - A request first saves the changes so far, because the handler awaits it.
- * - A message leaves earlier with a `save()`, before a request to its recipient, or if nothing has changed.
- *   The `drain()` of a full batch counts as such a request.
+ * - A one-way message leaves when its commit is written. An undo drops it. That of a read-only handler waits only for
+ *   the commits of earlier messages.
+ * - A request to a node or a router waits for those earlier commits, and saves nothing.
+ * - A request to a unit first saves the changes so far, and releases the messages to that unit. So does a wait for
+ *   held messages, such as `drain()`. An undo still takes those changes back.
  */
 
-import { NO_UID } from '../../../base/address.js'
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { forgetAbort, whenAborted } from '../../../base/options/signals.js'
 import { bindContext } from '../../../base/platform/async-context.js'
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
-import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { isThenable } from '../../../messaging/bytes.js'
 import { about } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
-import { reasonOf } from '../../../messaging/routing/held-calls.js'
 import {
   enterTurn,
   followAwaits,
   type HeldAmount,
   inTurnNow,
+  outsideTurns,
   type RunningTurn,
   TURNS,
   type TurnMessage,
   type TurnRequest,
 } from '../../../messaging/turns/running-turn.js'
-import { turnEnds } from '../../snapshots/changes/slices.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { Drain } from '../sharding/handoff-drain.js'
 import type { RefuseLate, UnitContext } from '../unit.js'
 import type { Addressee } from '../unit-names.js'
 import { CHAIN_HEADER, cycleOf, extendChain, includesAny, linkOf, withoutChain } from './call-chain.js'
-import type { Output } from './unsaved-turns.js'
+import { CommittedMessages, type TurnRuntime } from './committed-messages.js'
+
+/** What waits for a write. */
+export interface Output {
+  release(): void
+  /** The write has failed. */
+  drop(): void
+}
 
 /** What a turn needs of the state that its handler works on. */
 export interface TurnState {
-  /** Whether an undo would take anything back now. */
-  isChanged(): NowOrLater<boolean>
-  /** Records the changes so far for the next write. An undo still takes them back. */
-  captureSoFar(): NowOrLater<void>
+  /** Records the changes so far for the next write, without a commit. Returns true if there are any. */
+  captureSoFar(): NowOrLater<boolean>
   /** Releases `output` once the recorded state is saved. Returns undefined if it has done so at once. */
-  whenSaved(output?: Output): Promise<unknown> | undefined
+  whenSaved(output: Output): Promise<unknown> | undefined
 }
 
 /** What the turns of one incarnation of a unit share. */
@@ -53,12 +55,15 @@ export class TurnHost {
   /** The link of each running turn that has an unanswered request to a unit, by entity. */
   readonly links = new Map<string | undefined, string>()
   linkCount = 0
+  readonly messages: CommittedMessages
 
   constructor(
     readonly context: Pick<UnitContext, 'name' | 'fence'>,
-    readonly runtime: Pick<ServiceRuntime, 'clock' | 'publish'>,
+    readonly runtime: TurnRuntime,
     readonly drain: Pick<Drain, 'requestStarted'>,
-  ) {}
+  ) {
+    this.messages = new CommittedMessages(runtime)
+  }
 
   /** Whether a running turn is among the callers of the request that has these headers. */
   awaits(headers: MessageHeaders): boolean {
@@ -67,9 +72,11 @@ export class TurnHost {
   }
 }
 
-export class Turn implements RunningTurn {
-  isOver = false
+export class Turn implements RunningTurn, Output {
+  isRunning = false
+  isUndone = false
   isCalling = false
+  #isReadOnly = false
   #entity: string | undefined
   /** The signal in the entity's context. */
   #signal: AbortSignal | undefined
@@ -136,7 +143,7 @@ export class Turn implements RunningTurn {
   run<T>(handler: () => NowOrLater<T>): NowOrLater<T> {
     let result: NowOrLater<T>
     try {
-      result = this.begin(handler, undefined)
+      result = this.begin(handler)
     } catch (error) {
       this.end()
       throw error
@@ -150,10 +157,13 @@ export class Turn implements RunningTurn {
     return promise
   }
 
-  /** Calls the handler. Call `end` when it has finished. */
-  begin<T>(handler: () => T, state: TurnState | undefined): T {
+  /** Calls the handler. Call `end` when it has finished. Only with a `state` does the turn hold calls. */
+  begin<T>(handler: () => T, state?: TurnState, isReadOnly = false): T {
     this.#state = state
+    this.#isReadOnly = isReadOnly
+    this.isRunning = true
     TURNS.count += 1
+    if (state !== undefined) followAwaits()
     if (TURNS.storage !== undefined) return enterTurn(this, handler)
     const result = inTurnNow(this, handler)
     // The later calls of this turn cannot be seen.
@@ -162,7 +172,8 @@ export class Turn implements RunningTurn {
   }
 
   end(): void {
-    this.isOver = true
+    if (!this.isRunning) return
+    this.isRunning = false
     TURNS.count -= 1
     if (this.#calls === undefined) return
     this.#calls.onEnd?.()
@@ -175,38 +186,31 @@ export class Turn implements RunningTurn {
     calls.link = undefined
   }
 
-  /**
-   * Call it when the handler has thrown, and end the turn afterwards. It fails the unanswered requests, such as the
-   * rest of a `Promise.all`. Safety: the code that awaits them would otherwise change the state after the undo.
-   */
-  abandonRequests(): NowOrLater<void> {
-    const calls = this.#calls
-    if (calls === undefined || calls.open.size === 0) return undefined
-    calls.hasFailed = true
-    this.failRequests()
-    for (const abandon of calls.open) abandon()
-    return turnEnds(this.host.runtime.clock.loop)
+  /** Drops the messages that the handler's other branches and timers send from now on. */
+  undo(): void {
+    if (!this.isUndone) TURNS.count += 1
+    this.isUndone = true
   }
 
-  /** The messages so far, to release after a save. They stay held if it fails. */
-  messagesSoFar(): Output | undefined {
-    const calls = this.#calls
-    if (calls === undefined || calls.held.length === 0) return undefined
-    const { count } = calls
-    return { release: () => this.#send(calls.take(({ number }) => number <= count)) }
+  release(isTaken: (message: HeldMessage) => boolean = all): void {
+    if (this.#calls !== undefined)
+      for (const message of this.#calls.take(isTaken)) this.host.messages.send(message)
   }
 
-  /** Fails the requests that wait for a save, because an undo begins. */
-  failRequests(): void {
-    for (const fail of this.#calls?.waiting ?? []) fail('its handler has failed')
+  drop(): void {
+    this.undo()
+    for (const message of this.#calls?.take(all) ?? []) this.host.messages.report(message, 'undone')
   }
 
-  /** Call it after an undo, when no `save()` can release messages any more. */
-  dropMessages(): void {
-    this.#calls?.take(() => true)
+  /** Returns a function that releases the messages so far, or only those to one recipient. */
+  messagesSoFar(to?: unknown): () => void {
+    const count = this.#calls?.count ?? 0
+    return () => this.release((one) => one.number <= count && (to === undefined || one.to === to))
   }
 
   hold(message: TurnMessage): void {
+    if (this.isUndone) return this.host.messages.report(message, 'undone')
+    this.host.messages.refuseIfFull(message.to)
     const calls = this.#ownCalls
     const { heldMessagesMax, heldBytesMax } = DELIVERY_LIMITS
     if (calls.held.length >= heldMessagesMax || calls.bytes > heldBytesMax) {
@@ -214,27 +218,12 @@ export class Turn implements RunningTurn {
       throw about(new SkeinError('ERR_SKEIN_OUTBOX_FULL', text), undefined, message.topic, false)
     }
     calls.add(message)
-    if (calls.isCheckDue) return
-    calls.isCheckDue = true
-    // A synchronous handler ends before this microtask.
-    void Promise.resolve()
-      .then(() => this.#releaseIfUnchanged(calls))
-      // The end of the handler reports a state that cannot be saved.
-      .catch(() => {})
+    // The response reports a failed write.
+    if (this.#isReadOnly) this.#state!.whenSaved(this)?.catch(() => {})
   }
 
   heldFor(to: unknown): HeldAmount | undefined {
     return this.#calls?.amounts?.get(to)
-  }
-
-  /** Liveness: the handler may wait for the effect of its message. */
-  async #releaseIfUnchanged(calls: Calls): Promise<void> {
-    if (!this.isOver) await turnEnds(this.host.runtime.clock.loop)
-    calls.isCheckDue = false
-    const isRunning = () => !this.isOver && !calls.hasFailed
-    if (!isRunning()) return
-    const messages = this.messagesSoFar()
-    if (!(await this.#state!.isChanged()) && isRunning()) await this.#state!.whenSaved(messages)
   }
 
   request<T>(request: TurnRequest<T>): Promise<T> {
@@ -246,59 +235,43 @@ export class Turn implements RunningTurn {
         ? undefined
         : this.host.drain.requestStarted()
     const calls = this.#ownCalls
-    const { topic } = request
-    const result = new Promise<T>((resolve, reject) => {
-      const abandon = () => {
-        const text = `${JSON.stringify(topic)} was abandoned, because the handler that sent it has failed`
-        // The handler may have meant to ignore the response.
-        result.catch(() => {})
-        // A request that has never left fails first, with its own error.
-        void Promise.resolve().then(() =>
-          reject(about(new SkeinError('ERR_SKEIN_ABORTED', text), undefined, topic, true)),
-        )
-      }
-      const settling =
-        <Value>(settle: (value: Value) => void) =>
-        (value: Value) => {
-          calls.open.delete(abandon)
-          if (calls.open.size === 0) this.#unlink(calls)
-          onSettled?.()
-          settle(value)
-        }
-      calls.open.add(abandon)
-      response.then(settling(resolve), settling(reject))
+    calls.open += 1
+    const result = response.finally(() => {
+      if (--calls.open === 0) this.#unlink(calls)
+      onSettled?.()
+      // The handler may have thrown before it could await the response.
+      if (this.isUndone) result.catch(() => {})
     })
     return result
   }
 
   #afterSave<T>(request: TurnRequest<T>, state: TurnState): Promise<T> {
     const { clock } = this.host.runtime
-    const calls = this.#ownCalls
-    const { count } = calls
     const { to, topic } = request
     return new Promise((resolve, reject) => {
+      const releaseMessages = to === undefined ? undefined : this.messagesSoFar(to)
       let wait: { endMs: number; cancel(): void } | undefined
       let { start } = request
-      const settle = () => {
-        wait?.cancel()
-        return calls.waiting.delete(fail)
-      }
+      let isRefused = false
       const refuse = (error: unknown) => {
-        if (settle()) reject(unsent(error, topic))
+        wait?.cancel()
+        isRefused = true
+        reject(unsent(error, topic))
       }
       const fail = (why: string, code: SkeinError['code'] = 'ERR_SKEIN_ABORTED') =>
         refuse(new SkeinError(code, `${JSON.stringify(topic)} was not sent, because ${why}`))
-      const release = () => {
-        if (!settle()) return
-        if (to !== undefined) this.#send(calls.take((one) => one.to === to && one.number <= count))
+      const release = (hasChanges: boolean) => {
+        if (isRefused) return
+        if (hasChanges && this.isUndone) return fail('the changes of its handler were undone')
+        wait?.cancel()
+        releaseMessages?.()
         const leftMs = wait && Math.max(1, Math.floor(wait.endMs - clock.nowMs()))
         whenDone(() => this.#call(() => start(leftMs)), resolve, reject)
       }
-      calls.waiting.add(fail)
       try {
-        const saved = andThen(state.captureSoFar(), () => state.whenSaved({ release })) as
-          | Promise<unknown>
-          | undefined
+        const saved = andThen(to !== undefined && state.captureSoFar(), (hasChanges) =>
+          state.whenSaved({ release: () => release(hasChanges), drop() {} }),
+        ) as Promise<unknown> | undefined
         if (saved === undefined) return
         saved.catch(refuse)
         start = bindContext(start)
@@ -315,7 +288,7 @@ export class Turn implements RunningTurn {
     const onAbort = () => fail('its signal aborted while it waited for a save')
     if (signal?.aborted === true) return void onAbort()
     const timer = clock.schedule(Math.min(timeoutMs, TIMER_DELAY_MAX_MS), () =>
-      fail(`the changes of its handler were not saved within ${timeoutMs} ms`, 'ERR_SKEIN_TIMEOUT'),
+      fail(`the state of its unit was not saved within ${timeoutMs} ms`, 'ERR_SKEIN_TIMEOUT'),
     )
     whenAborted(signal, onAbort)
     const cancel = () => {
@@ -354,22 +327,9 @@ export class Turn implements RunningTurn {
       this.isCalling = isCalling
     }
   }
-
-  /** The handler can no longer get the error of a message, so that becomes a dead letter. */
-  #send(messages: readonly TurnMessage[]): void {
-    for (const { send, topic, bytes } of messages) {
-      try {
-        this.#call(send)
-      } catch (error) {
-        const peer = (isSkeinError(error) && error.peer) || NOBODY
-        const letter = { peer, topic, bytes, count: 1, maybeDelivered: false }
-        this.host.runtime.publish({ type: 'deadLetter', reason: reasonOf(error), ...letter })
-      }
-    }
-  }
 }
 
-const NOBODY = { uid: NO_UID, nodeId: '', address: { host: '', port: 0 } }
+const all = () => true
 
 type HeldMessage = TurnMessage & { readonly number: number }
 
@@ -380,18 +340,13 @@ class Calls {
   bytes = 0
   /** What `held` has for each recipient. */
   amounts: Map<unknown, HeldAmount> | undefined
-  isCheckDue = false
-  /** Each function fails a request that waits for a save. */
-  readonly waiting = new Set<(why: string) => void>()
-  /** Each function abandons a request that has no response yet. */
-  readonly open = new Set<() => void>()
-  /** True once its handler has thrown with such a request. */
-  hasFailed = false
+  /** The requests that have no response yet. */
+  open = 0
   link: string | undefined
   onEnd: (() => void) | undefined
 
   add(message: TurnMessage): void {
-    this.held.push({ ...message, number: ++this.count, send: bindContext(message.send) })
+    this.held.push({ ...message, number: ++this.count, send: bindContext(() => outsideTurns(message.send)) })
     this.bytes += message.bytes
     this.amounts ??= new Map()
     const amount = this.amounts.get(message.to) ?? { messages: 0, bytes: 0 }

@@ -211,20 +211,6 @@ describe('an error is a response too', () => {
       expect(await call(({ n }, context) => [n, context.getAlarm()])).toEqual([1, null])
     },
   )
-
-  it('an undo keeps the objects and the progress of run', async () => {
-    let rows: number[] = []
-    const run = (state: State) => {
-      rows = state.rows
-      rows.push(1)
-    }
-    const { call, read, deploy } = await app({ state: { n: 0, rows: [] }, undoOnError: true, run }, 'host')
-    await expect(call(failAfter(increment))).rejects.toThrow('refused')
-    rows.push(2)
-    await call(() => {})
-    await deploy({ state: {} })
-    expect(await read()).toEqual({ n: 0, rows: [1, 2] })
-  })
 })
 
 describe('a context belongs to one instance', () => {

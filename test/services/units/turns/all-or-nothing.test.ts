@@ -1,6 +1,12 @@
 /** What a throw or a failed save leaves of a message. */
 import { describe, expect, it } from 'vitest'
-import { type Cluster, type ShardedOptions, text, type Unit } from '../../../../src/node/index.js'
+import {
+  type Cluster,
+  type ShardedOptions,
+  text,
+  type Unit,
+  type UnitContext,
+} from '../../../../src/node/index.js'
 import { testCluster } from '../../../support/test-cluster.js'
 import { app, KINDS, set } from '../state/app.js'
 
@@ -19,6 +25,43 @@ describe.each(KINDS)('a typed state (%s)', (kind) => {
     test.repairDisk(test.nodes[0])
     expect(await test.advanceUntil(outcomes)).toMatchObject([{ status: 'rejected' }, { status: 'rejected' }])
     expect(await read()).toEqual({ items: [1] })
+  })
+
+  it('runs its hooks again after an undo, unless nothing has changed', async () => {
+    const hooks: string[] = []
+    const run = (_: unknown, { signal }: UnitContext) =>
+      new Promise<void>((resolve) => signal.addEventListener('abort', () => resolve())).then(
+        () => void hooks.push('run ends'),
+      )
+    const { call, read, events } = await app(
+      {
+        state: { n: 0 },
+        start: ({ n }) => hooks.push(`start ${n}`),
+        async stop(state) {
+          hooks.push('stop')
+          state.n = 8
+        },
+        ...(kind !== 'sharded' && { run }),
+      },
+      kind,
+    )
+    const failAfter = (fields: object) =>
+      call((state) => Promise.reject(Object.assign(state, fields))).catch(() => {})
+    await call(set({ n: 1 }))
+    await failAfter({})
+    await failAfter({ n: 2 })
+    expect([await read(), events]).toEqual([{ n: 1 }, []])
+    expect(hooks).toEqual(['start 0', ...(kind === 'sharded' ? [] : ['run ends']), 'stop', 'start 1'])
+  })
+
+  it('does not report a slow handler as unsaved', async () => {
+    const { call, test, events, warnings } = await app({ state: { n: 0 }, intervalMs: 1000 }, kind)
+    await call(async (state, { save }) => {
+      state.n += 1
+      await save()
+      await test.sleep(12_000)
+    })
+    expect([...events, ...warnings].filter((text) => /not saved|failed/.test(text))).toEqual([])
   })
 
   it('saves what stop changes', async () => {
@@ -108,11 +151,11 @@ it('refuses a snapshot that would not be stored, unless the declaration says so'
 it('an operator does not see the changes that a running handler has saved for its request', async () => {
   const { begin, call, test } = await app({ state: { cents: 0 } })
   const [node] = test.nodes
-  node.handle('slow', () => test.sleep(3000))
+  const slow = node.singleton('slow', { handle: () => test.sleep(3000) })
   await call(async (state) => (state.cents = 100))
   const transfer = begin(async (state) => {
     state.cents -= 30
-    await node.request(node.self, 'slow', '')
+    await slow.request('')
   })
   await test.advance(100)
   const show = () => test.advanceUntil(node.operator.entities('app').show('anna'))

@@ -1,4 +1,4 @@
-/** `AsyncLocalStorage` slows a whole process, so only an asynchronous handler of a unit may enable it. */
+/** `AsyncLocalStorage` slows a whole process, so only a unit with a state or an asynchronous handler may enable it. */
 import { rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
@@ -22,28 +22,21 @@ const test = await testCluster({ nodes: 1, snapshots: 'replicated' })
 const [node] = test.nodes
 node.handle(plain, async () => {})
 const cart = node.sharded('carts', {
-  state: { count: 0 },
-  start: async () => {},
-  alarm: (state) => void (state.count += 1),
-  handle: dispatch(on(add, (_, state, context) => {
-    context.setAlarm({ afterMs: 10 })
-    node.send(node.self, plain)
-    return ++state.count
-  })),
+  factory: () => ({ handle: dispatch(on(add, () => void node.send(node.self, plain))) }),
 }).entity('anna')
 const poller = node.singleton('poller', { async run() {}, handle: () => 'polling' })
 await test.advanceUntil(Promise.all([cart.request(add), poller.request('')]))
 await test.advance(100)
-console.log(await test.advanceUntil(cart.request(add)), uses)
-await test.advanceUntil(node.singleton('slow', { async handle() {} }).request(''))
+console.log(uses)
+await test.advanceUntil(node.singleton('counter', { state: {}, handle() {} }).request(''))
 console.log(uses > 0)
 await test.close()
 `
 
-test('a program with only synchronous handlers of units never enables it', async () => {
+test('a program whose units have neither never enables it', async () => {
   const folder = folderWith([])
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }))
   writeFileSync(join(folder, 'program.mjs'), PROGRAM)
   const { stdout, stderr } = await run(folder, 'program.mjs')
-  expect(stdout, stderr).toBe('3 0\ntrue\n')
+  expect(stdout, stderr).toBe('0\ntrue\n')
 })

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { sendPacket } from '../../../../src/integrations/frameworks/packets.js'
 import { message } from '../../../../src/node/index.js'
-import { app, KINDS } from '../state/app.js'
+import { app, type Handler, KINDS } from '../state/app.js'
 
 const note = message<string, void>('note')
 
@@ -33,7 +33,6 @@ async function withReceivers(kind: (typeof KINDS)[number] = 'sharded') {
     stream: () => node.stream(node.self, 'feed').sent,
     unit: () => unit.request('unit'),
   }
-  // The handler of `app` is a plain function, which shows here that it is asynchronous.
   await all.call(async (state) => ++state.n)
   await all.test.advanceUntil(unit.request('ready'))
   heard.length = 0
@@ -74,32 +73,50 @@ describe.each(KINDS)('the messages of a handler (%s)', (kind) => {
   })
 })
 
-it('a request saves first, and a later throw still undoes the change', async () => {
-  const { begin, read, deploy, test, node, heard, requests, sends } = await withReceivers()
-  test.failDisk(node, 'hung')
-  const response = begin(async (state) => {
-    state.n = 2
-    sends.topic()
+it('a request waits for earlier commits, and only one to a unit for the changes so far', async () => {
+  const { begin, call, read, deploy, test, node, heard, requests, sends } = await withReceivers()
+  const askAll: Handler = async (state) => {
+    state.n = 9
+    sends.node()
     await Promise.all(Object.values(requests).map((request) => request()))
     throw new Error('declined')
-  }).catch((error) => error.cause.message)
+  }
+  test.failDisk(node, 'hung')
+  const failing = begin(askAll).catch((error) => error.cause.message)
+  await test.advance(500)
+  expect(heard.splice(0).sort()).toEqual(['all', 'node', 'router', 'stream'])
+  test.repairDisk(node)
+  expect([await test.advanceUntil(failing), heard.splice(0)]).toEqual(['declined', ['unit']])
+  await call((state) => ++state.n)
+  test.failDisk(node, 'hung')
+  const both = Promise.allSettled([begin((state) => ++state.n), begin(askAll)])
   await test.advance(500)
   expect(heard).toEqual([])
   test.repairDisk(node)
-  expect(await test.advanceUntil(response)).toBe('declined')
-  await test.advance(100)
-  expect(heard.sort()).toEqual(Object.keys(requests).sort())
+  await test.advanceUntil(both)
   await deploy()
-  expect(await read()).toEqual({ n: 1 })
+  expect([heard.sort(), await read()]).toEqual([Object.keys(requests).sort(), { n: 3 }])
+})
+
+it('a request to a unit does not leave if its changes are undone first', async () => {
+  const { call, test, heard, requests } = await withReceivers()
+  const failing = call((state) => {
+    state.n = 2
+    void requests.unit()
+    throw new Error('declined')
+  })
+  await expect(failing).rejects.toThrow('declined')
+  await test.advance(100)
+  expect(heard).toEqual([])
 })
 
 it('the timeout of a request includes its wait for the save', async () => {
-  const { begin, test, node, heard } = await withReceivers()
+  const { begin, test, node, heard, unit } = await withReceivers()
   test.failDisk(node, 'hung')
   let failure: unknown
   const response = begin(async (state) => {
     state.n = 2
-    failure = await node.request(node.self, note, 'late', { timeoutMs: 100 }).catch((error) => error)
+    failure = await unit.request('late', { timeoutMs: 100 }).catch((error) => error)
   })
   await test.advance(200)
   expect(failure).toMatchObject({ code: 'ERR_SKEIN_TIMEOUT', maybeHandled: false })
@@ -182,7 +199,7 @@ describe('a handler that awaits drain()', () => {
   })
 })
 
-it('the packets of a framework stay held beyond a full batch', async () => {
+it('the packets of a framework belong to no message', async () => {
   const { call, test, node } = await withReceivers()
   let received = 0
   node.handle('packet', () => void received++)
@@ -194,7 +211,7 @@ it('the packets of a framework stay held beyond a full batch', async () => {
   })
   await expect(failing).rejects.toThrow('declined')
   await test.advance(100)
-  expect(received).toBe(0)
+  expect(received).toBe(8)
 })
 
 it('a save() releases the messages before it', async () => {
@@ -212,48 +229,78 @@ it('a save() releases the messages before it', async () => {
   expect([heard, await read()]).toEqual([['node'], { n: 2 }])
 })
 
-it('neither an unchanged state nor a timer that outlives its handler waits for the disk', async () => {
-  const { begin, test, node, heard, sends, requests } = await withReceivers()
+it('neither a read-only handler nor a timer that outlives its handler waits', async () => {
+  const { begin, callReadOnly, test, node, heard, sends } = await withReceivers()
   test.failDisk(node, 'hung')
-  const response = begin(async (state) => {
-    await requests.node()
-    sends.topic()
+  const waitForEffect = async () => {
+    sends.node()
     await test.sleep(50)
+    return heard
+  }
+  expect(await callReadOnly(waitForEffect)).toEqual(['node'])
+  const response = begin((state) => {
+    sends.topic()
     void test.sleep(50).then(sends.router)
     state.n = 2
   })
   await test.advance(500)
-  expect(heard).toEqual(['node', 'topic', 'router'])
+  expect(heard).toEqual(['node', 'router'])
   test.repairDisk(node)
   await test.advanceUntil(response)
 })
 
-it('an invalid message throws in its handler, and a later refusal is a dead letter', async () => {
-  const { call, test, node } = await withReceivers()
-  const letters: unknown[] = []
-  node.on('deadLetter', ({ topic, reason }) => letters.push([topic, reason]))
+it('a message is checked when it is sent, and waits if its last member goes before the commit', async () => {
+  const { begin, call, test, node, heard } = await withReceivers()
+  const router = node.router('depot')
+  const addDepot = () =>
+    test.add({ roles: ['depot'], setup: (added) => void added.handle(note, (text) => void heard.push(text)) })
   await expect(call(() => node.send(node.self, '', 'x'))).rejects.toThrow('topic')
-  const router = node.router('nobody')
-  await call(() => router.send(note, 'lost'))
-  await test.advance(100)
-  expect(letters).toEqual([['note', 'unreachable']])
+  await expect(call(() => router.send(note, 'refused'))).rejects.toThrow('no member')
+  const depot = await addDepot()
+  await test.advanceUntil(() => router.members().length === 1)
+  const response = begin(async () => {
+    router.send(note, 'parcel')
+    await depot.shutdown()
+  })
+  await test.advanceUntil(response)
+  await addDepot()
+  await test.advanceUntil(() => heard.length > 0)
+  expect(heard).toEqual(['parcel'])
 })
 
-it('the rest of a failed Promise.all neither changes the state nor sends', async () => {
-  const { call, read, test, node, heard, sends } = await withReceivers()
+it('a committed message waits for room in a full outbox, and further ones are refused meanwhile', async () => {
+  const { begin, test, node, heard } = await withReceivers()
+  const session = await node.session(node.self, { messagesMax: 2 })
+  const sendMany = (count: number) =>
+    begin(() => {
+      for (let index = 0; index < count; index++) session.send(note, `${index}`)
+    })
+  await test.advanceUntil(sendMany(20))
+  await test.advanceUntil(() => heard.length > 2)
+  await expect(test.advanceUntil(sendMany(1))).rejects.toMatchObject({
+    cause: { code: 'ERR_SKEIN_OUTBOX_FULL' },
+  })
+  await test.advanceUntil(() => heard.length === 20)
+  expect(heard.map(Number)).toEqual([...heard.keys()])
+})
+
+it('the rest of a failed Promise.all gets its response, but neither changes the state nor sends', async () => {
+  const { call, read, test, node, heard, sends, warnings } = await withReceivers()
+  const letters: string[] = []
+  node.on('deadLetter', ({ reason }) => letters.push(reason))
   node.handle('slow', () => test.sleep(50))
-  let failure: unknown
   const failing = call(async (state) => {
     const reserve = async () => {
-      failure = await node.request(node.self, 'slow', '').catch((error) => error)
+      sends.node()
+      await node.request(node.self, 'slow', '')
       state.n += 10
       sends.topic()
     }
     await Promise.all([reserve(), test.sleep(10).then(() => Promise.reject(new Error('declined')))])
   })
   await expect(failing).rejects.toThrow('declined')
+  warnings.length = 0
   await test.advance(100)
   await call(() => {})
-  expect([heard, await read()]).toEqual([[], { n: 1 }])
-  expect(failure).toMatchObject({ code: 'ERR_SKEIN_ABORTED', maybeHandled: true })
+  expect([heard, await read(), letters, warnings]).toEqual([[], { n: 1 }, ['undone', 'undone'], []])
 })
