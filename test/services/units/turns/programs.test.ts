@@ -173,7 +173,7 @@ class Program {
   }
 }
 
-async function crash(cluster: TestCluster, program: Program, model: Model): Promise<Cluster> {
+async function crash(cluster: TestCluster<1>, program: Program, model: Model): Promise<Cluster> {
   const [node] = cluster.running as [Cluster]
   model.crash()
   program.node = undefined
