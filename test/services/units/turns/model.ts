@@ -18,7 +18,7 @@ export class Model {
   instance = 0
   live: readonly number[] = []
   stored = this.live
-  readonly delivered: number[] = []
+  delivered: number[] = []
   running: Message | undefined
   isDiskHung = false
   /** What the next write stores. */
