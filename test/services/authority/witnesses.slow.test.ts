@@ -175,11 +175,14 @@ test('after all members were replaced, the former witnesses delay no failover', 
   await test.advanceUntil(taker.lock('report'), { timeoutMs: FAST_MS })
 })
 
-test('leavers stay until they have reported a member that fell silent just before', async () => {
-  await using run = await holding(5)
-  const [first, , third, fourth, victim] = run.nodes as [Cluster, Cluster, Cluster, Cluster, Cluster]
-  run.test.cut(victim)
-  const leaving = Promise.all([third.leave(), fourth.leave()])
-  expect(await run.takeOverMs(first, [victim])).toBeLessThan(FAST_MS)
-  await run.test.advanceUntil(leaving)
-})
+test.each([3, 4, 5])(
+  'of %i members, leavers stay until they have reported one that just fell silent',
+  async (count) => {
+    await using run = await holding(count)
+    const [first, victim, ...leavers] = run.nodes as [Cluster, Cluster, ...Cluster[]]
+    run.test.cut(victim)
+    const leaving = Promise.all(leavers.slice(0, 2).map((node) => node.leave()))
+    expect(await run.takeOverMs(first, [victim])).toBeLessThan(FAST_MS)
+    await run.test.advanceUntil(leaving)
+  },
+)

@@ -40,17 +40,21 @@ export function witnessedAtMs(
   return Math.max(...times.filter((atMs) => areQuorum(rule, witnesses, idsSince(atMs))))
 }
 
-/** W5: this leaver is in a list whose other members are no quorum without the leavers. Leases may rest on it. */
+/**
+ * W5: this leaver is in a list that may need it for a quorum. One of the members that seem to stay may have failed
+ * just now, and its work moves soon only if the others can report it.
+ */
 export function isNeededWitness(rule: QuorumRule, { witnesses = [] }: AuthorityRecord, view: View): boolean {
   const stays = ({ uid }: Voter) => {
     const member = memberByUid(view.members, uid)
     return member?.status === 'up' && member.reachability !== 'unreachable'
   }
-  return witnesses.some(
-    (list) =>
-      list.members.some(({ uid }) => uid === view.self.uid) &&
-      !areQuorum(rule, list, new Set(list.members.filter(stays).map(({ id }) => id))),
-  )
+  return witnesses.some((list) => {
+    const staying = list.members.filter(stays).map(({ id }) => id)
+    const isSpare = (failed: string) => areQuorum(rule, list, new Set(staying.filter((id) => id !== failed)))
+    const hasReserve = staying.length > 0 && staying.every(isSpare)
+    return !hasReserve && list.members.some(({ uid }) => uid === view.self.uid)
+  })
 }
 
 /** The coordinator's part, for one term. */
