@@ -66,7 +66,7 @@ export async function requestAll(world: World, change?: Write): Promise<Readonly
  * shutdown that slow handlers push past its deadline. Those handlers can also make an entity miss snapshots.
  */
 function mayLoseUnsaved(history: History, { startMs, endMs }: Observation): boolean {
-  const isSlow = history.had(['slow'], startMs, endMs + SNAPSHOT_MS)
+  const isSlow = history.had(['slow', 'busy'], startMs, endMs + SNAPSHOT_MS)
   if (isSlow) return history.had(['fault', 'deployment'], startMs, endMs + SLOW_SNAPSHOT_MS)
   return history.had(['fault'], startMs, endMs + SNAPSHOT_MS)
 }
