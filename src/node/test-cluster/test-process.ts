@@ -58,7 +58,7 @@ export function setClockError(node: Cluster, aheadMs: number): void {
 }
 
 export class TestProcess {
-  /** Only skein's own tests replace it, to start nodes of the previous release. */
+  /** Only skein's own tests replace it, to start nodes from another build. */
   static joinOf = (_test: TestCluster) => joinWithDependencies
   readonly machine: TestMachine
   readonly options: TestNodeOptions

@@ -23,7 +23,7 @@ export const FrameKind = { hello: 1, welcome: 2, batch: 3, ack: 4, unknown: 5, e
 const DURABLE = 1
 /** Flag of a batch: the ack slot is filled. */
 const WITH_ACK = 1
-/** Flag of a batch: see `BatchHead.mustKeep`. It excludes `WITH_ACK`, because 0.9.0 compares the whole byte. */
+/** Flag of a batch: see `BatchHead.mustKeep`. It excludes `WITH_ACK`, because a node that lacks this flag compares the whole byte. */
 const MUST_KEEP = 2
 
 const SESSION_AT = 2
