@@ -14,7 +14,7 @@ import {
   isCollection,
   isObject,
   isPlainObject,
-  mutatorsOf,
+  replaceMutators,
 } from './values.js'
 
 /** An accessor takes about 400 bytes, so a longer array gets none. */
@@ -81,7 +81,7 @@ export class AssignmentWatch {
         defineField(field.holder, field.key, field.accessor.initial)
     for (const [object, fields] of this.#modified) {
       stopShowing(object)
-      if (isCollection(object)) for (const key of mutatorsOf(object)) Reflect.deleteProperty(object, key)
+      if (isCollection(object)) replaceMutators(object)
       if (!KEEPS_LAYOUT || Object.keys(object).length !== fields) leaveDictionaryMode(object)
     }
   }
@@ -123,11 +123,10 @@ export class AssignmentWatch {
 
   #watchMethods(collection: Map<unknown, unknown> | Set<unknown>): void {
     this.#modified.set(collection, undefined)
-    for (const name of mutatorsOf(collection))
-      defineMethod(collection, name, (...values: unknown[]) => {
-        this.#hasSeenWrite = true
-        return Object.getPrototypeOf(collection)[name].apply(collection, values)
-      })
+    replaceMutators(collection, (name) => (...values: unknown[]) => {
+      this.#hasSeenWrite = true
+      return Object.getPrototypeOf(collection)[name].apply(collection, values)
+    })
   }
 }
 
@@ -206,10 +205,6 @@ function isIntact({ holder, key, value, accessor }: Field): boolean {
   const current = Object.getOwnPropertyDescriptor(holder, key)
   if (accessor === undefined) return current?.value === value
   return current?.get === accessor.descriptor.get && !accessor.isAssignedIn(holder)
-}
-
-function defineMethod(holder: object, key: PropertyKey, value: unknown): void {
-  Reflect.defineProperty(holder, key, { value, writable: true, configurable: true })
 }
 
 /**

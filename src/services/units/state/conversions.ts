@@ -1,60 +1,49 @@
 /**
  * Judges a write whose values a schema or a codec changes on load. It may normalize, reorder or reset a value, or
- * replace the one that was just written with a fallback. Its fallback may not erase other values, and it may not
- * change a value further at every load. Neither interface reveals what has happened, so both checks load variants
- * of the state and compare the results.
+ * replace the one that was just written with a fallback. Two rules limit that:
+ *
+ * 1. A list or an object that the write has modified must not load as an invalid one does. No interface reveals a
+ *    fallback, so this loads the state with `INVALID_PART` in that place.
+ * 2. A value must stop changing after two loads.
  */
-import { inspect, types } from 'node:util'
+import { inspect } from 'node:util'
 import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
-import type { Fallback } from './declared-fallbacks.js'
 import {
   type Difference,
   differencesBetween,
+  fieldsOf,
   isEqual,
   type Path,
   partAt,
-  partsLike,
   withPart,
 } from './differences.js'
 import { isBlank } from './losses.js'
-import { isCollection, isObject, isPlainObject, partsOf } from './values.js'
+import { isObject } from './values.js'
 
 export interface Conversion {
-  readonly written: object
   readonly loaded: unknown
-  /** The written state as `load` takes it. */
+  /** The state before this write, as `load` takes it. */
+  readonly previous: unknown
+  /** The written state, in the same form. */
   input(): unknown
-  /** The state before this write, in the same form. */
-  previous(): unknown
   load(input: unknown): NowOrLater<unknown>
   /** Encodes a state, and loads the result. */
   reload(state: unknown): NowOrLater<unknown>
-  /** Whether it is safe and meaningful to load this invalid input. */
-  canProbe(input: unknown): boolean
-  readonly fallbacks: readonly Fallback[]
-}
-
-export interface HarmfulConversion {
-  readonly kind: 'fallback' | 'repeated'
-  readonly path: Path
+  readonly isCodec: boolean
 }
 
 /** Yields tasks, and receives their results. A task that fails has the result `undefined`. */
 export type Steps<T> = Generator<() => unknown, T, unknown>
 
-/** Each costs at least one validation of the whole state. */
-const PROBED_VALUES_MAX = 16
+/** Each can cost a validation of the whole state. */
+const CHECKED_PARTS_MAX = 16
 /** A smaller relative change of a fraction is a floating-point error. */
 const ROUNDING_ERROR_MAX = 1e-12
-/** No type accepts both, and no coercion gives them the same result. */
-const INVALID_VALUES = [Number.NaN, Symbol('invalid')]
-const WHOLE = { maxArrayLength: null, maxStringLength: null }
+/** It is no list or object, and every encoding keeps it. */
+const INVALID_PART = true
+const ONE_VALUE_PER_LINE = { compact: false, depth: null, maxArrayLength: null, maxStringLength: null }
 
-/** It is synchronous if the schema is. */
-export function findHarm(conversion: Conversion): NowOrLater<HarmfulConversion | undefined> {
-  return run(judge(conversion))
-}
-
+/** It is synchronous if the tasks are. */
 export function run<T>(steps: Steps<T>, result?: unknown): NowOrLater<T> {
   const step = steps.next(result)
   if (step.done) return step.value
@@ -65,219 +54,125 @@ export function run<T>(steps: Steps<T>, result?: unknown): NowOrLater<T> {
   )
 }
 
-function* judge(conversion: Conversion): Steps<HarmfulConversion | undefined> {
-  const suspects = suspectsAmong(differencesBetween(conversion.written, conversion.loaded))
-  const [written, replaced] = suspects.length === 0 ? [] : [conversion.input(), yield conversion.previous]
-  const isNew = ({ path }: Difference) => !isEqual(partAt(written, path), partAt(replaced, path))
-  for (const change of worthProbing(suspects, isNew)) {
-    const isErased =
-      ((yield* isIgnored(conversion, change.path)) && (yield* hasFallback(conversion, change, replaced))) ||
-      (yield* losesValidItems(conversion, change))
-    if (!isErased || (yield* isValidResult(conversion, change.path))) continue
-    if (holdsOtherValues(yield* extentOfFallback(conversion, change.path), written, replaced))
-      return { kind: 'fallback', path: change.path }
-  }
-  const path = yield* changedAtEveryLoad(conversion)
-  return path && { kind: 'repeated', path }
+/** Returns a test for the differences that are not due to a random value or the current time. `load` repeats `loaded`. */
+export function* stabilityTest(loaded: unknown, load: () => unknown): Steps<(one: Difference) => boolean> {
+  const varying = new Set(differencesBetween(loaded, yield load).map(({ path }) => path.join('.')))
+  return ({ path }) => !varying.has(path.join('.'))
 }
 
-function fieldOf(path: Path): string {
-  return path.join('.').replace(/\b\d+\b/g, '')
+/** Rule 1. Returns the path of a value that the fallback would replace. */
+export function* erasedByFallback(conversion: Conversion): Steps<Path | undefined> {
+  const { input, previous, loaded } = conversion
+  const parts = modifiedParts(input(), previous, loaded)
+  // Many items may differ in the same derived field. They must not use up the checks.
+  const unlike = new Map(parts.map((part) => [`${part.changes.length} ${part.changes[0]!.path}`, part]))
+  for (const part of [...new Set([...unlike.values(), ...parts])].slice(0, CHECKED_PARTS_MAX))
+    if (yield* isErased(conversion, part)) return [...part.path, ...part.changes[0]!.path]
+  return undefined
 }
 
-/** The changes that a fallback may have made. */
-function suspectsAmong(changes: readonly Difference[]): Difference[] {
-  const keyOf = (path: Path, value: unknown) =>
-    `${fieldOf(path)} ${isObject(value) ? Object.keys(value).length + timeOf(value) : String(value)}`
-  // A value that appears at another index was only moved, as by a sort.
-  const arrived = new Set(changes.map(({ path, after }) => keyOf(path, after)))
-  const isMoved = ({ path, before, after }: Difference) =>
-    arrived.has(keyOf(path, before)) && keyOf(path, before) !== keyOf(path, after)
-  return changes.filter((change) => !isEquivalent(change) && !isMoved(change))
+/** A list or an object that is written as `before`, and loads as `after`. The paths of `changes` start at it. */
+interface Part extends Difference {
+  readonly changes: readonly Difference[]
 }
 
-/** One of each field comes first, and then the latest items. Values that earlier writes have left rank lower. */
-function worthProbing(suspects: readonly Difference[], isNew: (change: Difference) => boolean): Difference[] {
-  const oneByField = (changes: readonly Difference[]) =>
-    new Map(changes.map((change) => [fieldOf(change.path), change])).values()
-  const added = suspects.filter(isNew)
-  const ranked = new Set([...oneByField(added), ...oneByField(suspects), ...added.reverse()])
-  return [...ranked].slice(0, PROBED_VALUES_MAX)
+/** The whole state, and the lists and objects that this write has modified, unless they load as they are written. */
+function modifiedParts(
+  before: unknown,
+  earlier: unknown,
+  after: unknown,
+  path: Path = [],
+  ancestors: readonly unknown[] = [],
+): Part[] {
+  const [fields = {}, former, results] = [before, earlier, after].map(fieldsOf)
+  if (path.length > 0 && (!former || isNew(fields, former) || isEqual(before, earlier))) return []
+  const changes = differencesBetween(before, after)
+  if (changes.every(isEquivalent) || ancestors.includes(before)) return []
+  const keys =
+    Array.isArray(fields) && Array.isArray(former) ? editedIndexes(fields, former) : Object.keys(fields)
+  const below = keys.flatMap((key) =>
+    modifiedParts(fields[key], former?.[key], results?.[key], [...path, key], [...ancestors, before]),
+  )
+  return [{ path, before, after, changes }, ...below]
 }
 
-/** The outermost part around an erased value that a fallback replaces as a whole. */
-function* extentOfFallback(conversion: Conversion, path: Path): Steps<Path> {
-  for (let depth = 0; depth < path.length; depth += 1) {
-    const place = path.slice(0, depth)
-    if ((yield* isIgnored(conversion, place)) && !(yield* isValidResult(conversion, place))) return place
-  }
-  return path
-}
-
-/**
- * True if this write has modified a list or an object in place, so that its fallback erases more than the written
- * value. An empty one counts too: once it is invalid, the fallback would erase every item that is added later.
- */
-function holdsOtherValues(place: Path, written: unknown, replaced: unknown): boolean {
-  const [part, earlier] = [partAt(written, place), partAt(replaced, place)]
-  if (place.length === 0) return true
-  if (!isContainer(part) || isBlank(part) || !isContainer(earlier)) return false
-  // The value is unchanged, or items have moved to other indexes.
-  if (partsLike(replaced, place).some((one) => isEqual(one, part))) return false
-  if (partsLike(written, place).some((one) => isEqual(one, earlier))) return false
-  const [values, earlierValues] = [new Set(valuesOf(part)), valuesOf(earlier)]
-  return earlierValues.length === 0 || earlierValues.some((value) => isObject(value) || values.has(value))
-}
-
-function isContainer(value: unknown): value is object {
-  return Array.isArray(value) || isPlainObject(value) || isCollection(value)
-}
-
-function valuesOf(container: object): unknown[] {
-  return isCollection(container) ? [...container] : Object.values(container)
-}
-
-/** 0 if the value cannot be a time. */
-function timeOf(value: unknown): number {
-  if (typeof value === 'string') return Date.parse(value) || 0
-  return typeof value === 'number' || types.isDate(value) ? Number(value) : 0
-}
-
-/** True for a default, and for a change that loses no more than trimming, rounding or a change of case. */
+/** Speed: a default, rounding, trimming or a change of case needs no further load. */
 function isEquivalent({ before, after }: Difference): boolean {
-  if (before === undefined || (isBlank(before) && (after === undefined || after === null))) return true
-  if (typeof before === 'number' && typeof after === 'number')
-    return after === Math.round(before) || after === Math.floor(before)
-  if (isObject(before) || isObject(after)) return false
-  return String(before).trim().toLowerCase() === String(after).toLowerCase()
-}
-
-/** True if the state loads the same with an invalid value in place of the written one. */
-function* isIgnored({ loaded, input, load, canProbe }: Conversion, path: Path): Steps<boolean> {
-  const probes: unknown[] = []
-  for (const invalid of INVALID_VALUES) {
-    const probe = yield () => {
-      const variant = withPart(input(), path, invalid)
-      return canProbe(variant) ? load(variant) : undefined
-    }
-    if (probe === undefined) return false
-    probes.push(probe)
-  }
-  // A default or a fallback can be random, or the current time.
-  const varying = new Set(differencesBetween(loaded, yield () => load(input())).map(nameOf))
-  return probes.every((probe) => differencesBetween(loaded, probe).every((one) => varying.has(nameOf(one))))
+  if (typeof before === 'string' && typeof after === 'string')
+    return before.trim().toLowerCase() === after.toLowerCase()
+  return before === undefined || (typeof before === 'number' && after === Math.round(before))
 }
 
 /**
- * A load also ignores a field that it derives from others, or always resets. This looks for evidence of a
- * fallback: the schema declares one, or another value does load.
+ * True if a part has kept nothing of the earlier one, so that a fallback replaces only what was just written. A part
+ * that was empty is not new: once it is invalid, the fallback would erase every item that is added later.
  */
-function* hasFallback(
-  conversion: Conversion,
-  { path, before, after }: Difference,
-  replaced: unknown,
-): Steps<boolean> {
-  const { loaded, input, load, fallbacks } = conversion
-  const written = partAt(input(), path)
-  // Its item may have had another index.
-  const isNew = !partsLike(replaced, path).some((part) => isEqual(part, written))
-  // An initial value may be a placeholder that relies on its own fallback.
-  const depthMax = isNew || isContainer(before) ? path.length : path.length - 1
-  for (let depth = 0; depth <= depthMax; depth += 1) {
-    const place = path.slice(0, depth)
-    const [part, result] = [input(), loaded].map((state) => partAt(state, place))
-    for (const fallback of fallbacksAt(fallbacks, place))
-      if (yield* replaces(fallback, part, result)) return true
+function isNew(part: object, earlier: object): boolean {
+  const [values, former] = [new Set(Object.values(part)), Object.values(earlier)]
+  return values.size === 0 || (former.length > 0 && !former.some((one) => isObject(one) || values.has(one)))
+}
+
+/** Omits the items that were added at the end, and those that an insertion or a removal has only moved. */
+function editedIndexes(items: readonly unknown[], earlier: readonly unknown[]): string[] {
+  const common = Math.min(items.length, earlier.length)
+  let moved = 0
+  while (moved < common && isEqual(items.at(-1 - moved), earlier.at(-1 - moved))) moved += 1
+  return Object.keys(items.slice(0, common - moved))
+}
+
+function* isErased(conversion: Conversion, { path, before, after, changes }: Part): Steps<boolean> {
+  const { input, load, loaded, previous } = conversion
+  const loadWith = (part: unknown) => () => load(withPart(input(), path, part))
+  function* loadsAs(expected: unknown, part: unknown): Steps<boolean> {
+    const result = yield loadWith(part)
+    if (result === undefined) return false
+    return !differencesBetween(expected, result).some(yield* stabilityTest(loaded, () => load(input())))
   }
-  if (!isNew) return false
-  const earlier = partAt(replaced, path)
-  for (const other of typeof after === 'number' ? [earlier, after + 1, after - 1] : [earlier]) {
-    if (other === undefined || isEqual(other, after)) continue
-    const result = partAt(yield () => load(withPart(input(), path, other)), path)
-    // The schema may normalize the content of a list or an object.
-    const isLoaded = isContainer(other) ? isObject(result) && !isEqual(result, after) : isEqual(result, other)
-    // The second load excludes a value that the clock has advanced.
-    if (isLoaded && isEqual(partAt(yield () => load(input()), path), after)) return true
-  }
-  return false
+  const isEmptied = Array.isArray(before) && isEqual(after, [])
+  // A filter would not empty a list with an item that loads alone.
+  for (const item of isEmptied && before.length > 1 ? [before[0], before.at(-1)] : [])
+    if (!isBlank(partAt(yield loadWith([item]), path))) return true
+  if (!(yield* loadsAs(loaded, INVALID_PART))) return false
+  const earlier = partAt(previous, path)
+  // Safety: a fallback that equals the earlier value looks like a part that is never read. Only a codec may have those.
+  if (yield* loadsAs(loaded, earlier)) return !conversion.isCodec
+  // A filter that has removed the last item would keep the earlier items beside it.
+  if (isEmptied && Array.isArray(earlier))
+    return !(yield* loadsAs(yield loadWith(earlier), [...before, ...earlier]))
+  // The part may equal its fallback, except for fields that a load derives or resets. Their values make no difference.
+  const revert = (part: unknown, change: Difference) =>
+    withPart(part, change.path, partAt(earlier, change.path))
+  return !(yield* loadsAs(loaded, changes.reduce(revert, before)))
 }
 
-/** Excludes the fallbacks of other fields. */
-function fallbacksAt(fallbacks: readonly Fallback[], path: Path): Fallback[] {
-  return fallbacks.filter(({ field }) => field === undefined || path.includes(field))
-}
-
-/** True if the fallback turns `part` into `result`, or into another valid value, as a random one would. */
-function* replaces({ parse, parseStrictly }: Fallback, part: unknown, result: unknown): Steps<boolean> {
-  if (yield () => parseStrictly(part)) return false
-  if (yield () => parseStrictly(result)) return true
-  return isEqual(result, partAt(yield () => parse(part), ['value']))
-}
-
-/** True if a list loads as empty, although one of its ends would load alone. A filter would keep that item. */
-function* losesValidItems({ input, load }: Conversion, { path, after }: Difference): Steps<boolean> {
-  if (!Array.isArray(after) || after.length > 0) return false
-  const items = partAt(input(), path)
-  if (!Array.isArray(items) || items.length < 2) return false
-  for (const item of [items[0], items.at(-1)])
-    if (!isBlank(partAt(yield () => load(withPart(input(), path, [item])), path))) return true
-  return false
-}
-
-/** True if the innermost fallback around the path was not needed to get the loaded value. */
-function* isValidResult({ input, loaded, fallbacks }: Conversion, path: Path): Steps<boolean> {
-  const [state, after] = [input(), partAt(loaded, path)]
-  for (let depth = path.length; depth >= 0; depth -= 1) {
-    const [part, rest] = [partAt(state, path.slice(0, depth)), path.slice(depth)]
-    for (const { parseStrictly: parse } of fallbacksAt(fallbacks, path.slice(0, depth))) {
-      const result = yield () => parse(part)
-      if (!result || differencesBetween(after, partAt(result, ['value', ...rest])).length > 0) continue
-      if ((yield () => parse(withPart(part, rest, INVALID_VALUES[0]))) === undefined) return true
-    }
-  }
-  return false
-}
-
-/** A value may settle at the second load, as a text does that is trimmed and then shortened. */
-function* changedAtEveryLoad({ loaded, input, load, reload }: Conversion): Steps<Path | undefined> {
+/** Rule 2. A value may settle at the second load, as a text does that is trimmed and then shortened. */
+export function* changedAtEveryLoad({ loaded, input, load, reload }: Conversion): Steps<Path | undefined> {
   const second = yield () => reload(loaded)
   const changes = second === undefined ? [] : differencesBetween(loaded, second)
   if (changes.length === 0) return undefined
   const third = yield () => reload(second)
   if (third === undefined) return changes[0]!.path
-  // Each load may reset a field to the current time, or to a random value.
-  const varying = new Set(differencesBetween(loaded, yield () => load(input())).map(nameOf))
-  const isReordered = reorderTest(second, third)
-  return differencesBetween(second, third).find(
-    (change) => !varying.has(nameOf(change)) && !isRoundingError(change) && !isReordered(change.path),
-  )?.path
-}
-
-/** Tests whether a path leads into a list that has the same content in both states. A sort can swap its ties. */
-function reorderTest(first: unknown, second: unknown): (path: Path) => boolean {
-  const results = new Map<unknown, boolean>()
-  const isReordered = (place: Path) => {
-    const list = partAt(first, place)
-    if (!Array.isArray(list) && !isCollection(list)) return false
-    if (!results.has(list)) results.set(list, contentOf(list) === contentOf(partAt(second, place)))
-    return results.get(list)
+  const isStable = yield* stabilityTest(loaded, () => load(input()))
+  const drifts = differencesBetween(second, third).filter((one) => isStable(one) && !isRoundingError(one))
+  // A sort can swap its ties, so the order within a list does not count.
+  const reordered = new Set<string>()
+  for (const { path } of drifts) {
+    const depth = path.findIndex((key) => /^\d+$/.test(key))
+    const list = path.slice(0, depth)
+    if (depth >= 0 && reordered.has(list.join('.'))) continue
+    if (depth < 0 || linesOf(partAt(second, list)) !== linesOf(partAt(third, list))) return path
+    reordered.add(list.join('.'))
   }
-  return (path) => path.some((_, depth) => isReordered(path.slice(0, depth)))
+  return undefined
 }
 
 /** The keys and values at any depth, regardless of their order. */
-function contentOf(value: unknown): string {
-  const textOf = (part: unknown) =>
-    isContainer(part) ? '' : isObject(part) ? inspect(part, WHOLE) : String(part)
-  return partsOf(value).map(textOf).sort().join()
+function linesOf(value: unknown): string {
+  return inspect(value, ONE_VALUE_PER_LINE).split(/,?\n/).sort().join()
 }
 
 function isRoundingError({ before, after }: Difference): boolean {
   if (typeof before !== 'number' || typeof after !== 'number') return false
   if (Number.isInteger(before) && Number.isInteger(after)) return false
   return Math.abs(after - before) < ROUNDING_ERROR_MAX * Math.abs(before)
-}
-
-export function nameOf({ path }: Difference): string {
-  return path.join('.')
 }

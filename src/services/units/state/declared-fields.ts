@@ -4,7 +4,7 @@
  * stands for no field.
  */
 import { hashOf } from '../allocation/placement.js'
-import type { Path } from './differences.js'
+import { type Path, partAt } from './differences.js'
 import { type StoredRecord, TOP_LEVEL_ONLY } from './stored-record.js'
 import { type Fields, isObject, isPlainObject } from './values.js'
 
@@ -49,15 +49,9 @@ function keysOf(value: Fields): string[] {
   return Object.keys(value).filter((key) => value[key] !== undefined)
 }
 
-export function fieldAt(value: unknown, path: Path): unknown {
-  let part = value
-  for (const key of path) part = isPlainObject(part) && Object.hasOwn(part, key) ? part[key] : undefined
-  return part
-}
-
 /** True if the object exists, and does not have the field. */
 export function lacks(value: unknown, path: Path): boolean {
-  const holder = fieldAt(value, path.slice(0, -1))
+  const holder = partAt(value, path.slice(0, -1))
   return isPlainObject(holder) && !Object.hasOwn(holder, path.at(-1)!)
 }
 
@@ -71,7 +65,7 @@ function pathsIn(value: unknown, path: Path = [], ancestors: readonly unknown[] 
 
 /** The paths of the fields whose value is an object. */
 export function objectPathsIn(initial: object): Path[] {
-  return pathsIn(initial).filter((path) => isObject(fieldAt(initial, path)))
+  return pathsIn(initial).filter((path) => isObject(partAt(initial, path)))
 }
 
 /** The fields of one initial state. */
@@ -107,7 +101,7 @@ export class DeclaredFields {
       const isNoted = path.length === 1 ? (declared ?? deleted) : !isTopLevelOnly && declared
       const kind = isBeside(retired, path) ? 'replacing' : isNoted ? 'added' : 'unknown'
       const mayBeRenamed = kind === 'replacing' || (declared === undefined && isBeside(undeclared, path))
-      return { path, initial: fieldAt(this.initial, path), kind, mayBeRenamed }
+      return { path, initial: partAt(this.initial, path), kind, mayBeRenamed }
     })
     // The next record notes a replacement only once a version has settled it.
     const unsettled = new Set(
@@ -126,7 +120,7 @@ export class DeclaredFields {
   #undeclaredIn(stored: unknown): Path[] {
     const holders = new Map(this.#paths.map((path) => [holderOf(path), path.slice(0, -1)]))
     return [...holders.values()].flatMap((path) => {
-      const holder = fieldAt(stored, path)
+      const holder = partAt(stored, path)
       const paths = isPlainObject(holder) ? keysOf(holder).map((key) => [...path, key]) : []
       return paths.filter((one) => lacks(this.initial, one))
     })

@@ -46,15 +46,15 @@ export function isSameValue(a: unknown, b: unknown): boolean {
   return isDeepStrictEqual(a, b)
 }
 
-export function partAt(value: unknown, path: Path): unknown {
-  return path.reduce((part, key) => fieldsOf(part)?.[key], value)
+/** True if `part` equals `whole`, except for fields that it lacks. */
+export function isPartOf(part: unknown, whole: unknown): boolean {
+  return differencesBetween(part, whole).every(({ before }) => before === undefined)
 }
 
-/** Like `partAt`, but an index stands for every item of its list. */
-export function partsLike(value: unknown, path: Path): unknown[] {
-  const step = (parts: unknown[], key: string) =>
-    parts.map(fieldsOf).flatMap((fields) => (Array.isArray(fields) ? fields : [fields?.[key]]))
-  return path.reduce(step, [value])
+/** It follows only own fields, because a path can come from outside. */
+export function partAt(value: unknown, path: Path): unknown {
+  const step = (fields: Fields = {}, key: string) => (Object.hasOwn(fields, key) ? fields[key] : undefined)
+  return path.reduce((part, key) => step(fieldsOf(part), key), value)
 }
 
 /** Copies only the objects on the path. */
@@ -69,7 +69,7 @@ export function withPart(value: unknown, [key, ...rest]: Path, part: unknown): u
   return types.isSet(value) ? new Set(items) : items
 }
 
-function fieldsOf(value: unknown): Fields | undefined {
+export function fieldsOf(value: unknown): Fields | undefined {
   if (!isObject(value) || ArrayBuffer.isView(value)) return undefined
   if (Array.isArray(value) || isPlainObject(value)) return value
   if (isCollection(value)) return fieldsOf(Array.from(value))

@@ -5,7 +5,7 @@
 import { types } from 'node:util'
 import { type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { type Refuse, type StandardSchema, validate } from '../../../messaging/codecs/shape.js'
-import type { Path } from './differences.js'
+import { type Path, partAt } from './differences.js'
 import { copyOf, defineField, type Fields, isObject } from './values.js'
 
 const [START, STRING, DATE] = ['\r', ' ', '\t']
@@ -108,11 +108,9 @@ export function convertAt(
   paths: readonly Path[],
   convert: (value: unknown) => unknown,
 ): number {
-  const own = (part: unknown, key: string) =>
-    isObject(part) && Object.hasOwn(part, key) ? part[key] : undefined
   return paths.filter((path) => {
-    const [holder, key] = [path.slice(0, -1).reduce(own, state), path.at(-1)]
-    const converted = key === undefined ? undefined : convert(own(holder, key))
+    const [holder, key] = [partAt(state, path.slice(0, -1)), path.at(-1)]
+    const converted = key === undefined ? undefined : convert(partAt(holder, [key]))
     return converted !== undefined && defineField(holder as object, key!, converted)
   }).length
 }

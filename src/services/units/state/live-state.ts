@@ -5,12 +5,13 @@
  */
 
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
+import { isSameState } from '../sharding/entity-states.js'
 import type { InstanceState, StateRecord } from '../turns/commits.js'
 import { AssignmentWatch } from './assignments.js'
 import { matchesOutline, type Outline, outlineOf } from './outline.js'
+import { freeze } from './shared-objects.js'
 import type { LoadedState, StateType } from './state-type.js'
 import { readRecord, type StoredRecord, writeRecord, writtenAs } from './stored-record.js'
-import { freeze } from './values.js'
 
 /** The place of one record in the snapshot of a unit. */
 export interface StateSlot {
@@ -93,7 +94,7 @@ export class LiveState implements InstanceState<object> {
     this.#isVolatile = isVolatile
     this.#isFilledIn = isFilledIn
     const body = type.format.encode(value, owner, captureDepth === 0)
-    this.#body = record !== undefined && isSame(body, record.body) ? record.body : new Uint8Array(body)
+    this.#body = record !== undefined && isSameState(body, record.body) ? record.body : new Uint8Array(body)
     this.#isPlain = type.format.isPlain(value)
     omitted?.follow(record!, this.#body, value)
     this.#awaitsWatch = record !== undefined || !type.isComputed
@@ -157,7 +158,7 @@ export class LiveState implements InstanceState<object> {
         this.#view ??
         andThen(format.restore(body, this.#isPlain, this.#owner), (view) => {
           if (body === this.#body) this.#view = view
-          return freeze(view)
+          return freeze(view, 'a handler with readOnly: true cannot modify the state. Remove that option')
         })
       )
     }
@@ -180,7 +181,7 @@ export class LiveState implements InstanceState<object> {
     if (this.#matchesOutline()) return false
     const { format } = this.#type
     const body = format.encodeLive(this.#value, this.#owner, false)
-    return !isSame(body, this.#body) || format.isPlain(this.#value) !== this.#isPlain
+    return !isSameState(body, this.#body) || format.isPlain(this.#value) !== this.#isPlain
   }
 
   /** Captures the state between messages. */
@@ -227,7 +228,7 @@ export class LiveState implements InstanceState<object> {
     this.#mayDiffer = true
     const body = type.format.encodeLive(value, this.#owner, captureDepth === 1)
     const isChanged =
-      !isSame(body, this.#body) ||
+      !isSameState(body, this.#body) ||
       isAssigned ||
       (isExplicit && (record?.version !== type.version || !this.#isStored(body, record)))
     const deleted = type.deletedIn(value, record?.deleted)
@@ -267,7 +268,7 @@ export class LiveState implements InstanceState<object> {
   }
 
   #isStored(body: Uint8Array, record: StoredRecord): boolean {
-    return isSame(body, record.body) || this.#omitted?.isSubset === true
+    return isSameState(body, record.body) || this.#omitted?.isSubset === true
   }
 
   captureMetadata(): NowOrLater<void> {
@@ -297,7 +298,7 @@ export class LiveState implements InstanceState<object> {
 
   #watchAssignments(): void {
     const record = this.#record
-    if (record !== undefined && isSame(record.body, this.#body)) return
+    if (record !== undefined && isSameState(record.body, this.#body)) return
     const stored = record && this.#type.format.contentOf(record.body, this.#owner)
     this.#assignments = new AssignmentWatch()
     this.#assignments.watch(this.#value, stored)
@@ -311,8 +312,4 @@ export class LiveState implements InstanceState<object> {
     this.#assignments?.end()
     this.#assignments = undefined
   }
-}
-
-function isSame(a: Uint8Array, b: Uint8Array): boolean {
-  return a.length === b.length && Buffer.compare(a, b) === 0
 }

@@ -1,9 +1,10 @@
 /** Finds the parts of a state that would not load back. */
-import { isDeepStrictEqual, types } from 'node:util'
-import { isSameValue } from './differences.js'
+import { types } from 'node:util'
+import { isJson } from '../../../messaging/codecs/value.js'
+import { isEqual, isPartOf, isSameValue } from './differences.js'
 import { isInvalidDate, isPlainDate } from './json-dates.js'
 import { isForeign } from './shared-objects.js'
-import { type Fields, isCollection, isObject, isPlainObject, partsOf } from './values.js'
+import { type Fields, isCollection, isObject, isPlainObject, objectsIn } from './values.js'
 
 export interface Loss {
   readonly path: string[]
@@ -13,12 +14,10 @@ export interface Loss {
 
 export const INVALID_DATE = 'an invalid date'
 const LOSSES_MAX = 16
-/** Ends the matching of items with cycles. */
-const MATCH_DEPTH_MAX = 4
 
 /** Speed: the common case in one walk. True if JSON loses nothing, and no part is a date or foreign. */
 export function isOwnJson(value: unknown): boolean {
-  if (!isObject(value)) return isJsonPrimitive(value)
+  if (!isObject(value)) return isJson(value, 0)
   if (typeof value['toJSON'] === 'function' || isForeign(value)) return false
   if (Array.isArray(value)) {
     for (let i = 0; i < value.length; i += 1) if (!isOwnJson(value[i])) return false
@@ -35,7 +34,7 @@ export function isOwnJson(value: unknown): boolean {
 
 /** The first value that JSON with date marks changes. An undefined property counts as absent. */
 export function lostInJson(value: unknown): Loss | undefined {
-  if (!isObject(value)) return isJsonPrimitive(value) ? undefined : { path: [], value: describe(value) }
+  if (!isObject(value)) return isJson(value, 0) ? undefined : { path: [], value: describe(value) }
   if ('getTime' in value && isPlainDate(value))
     return Number.isNaN(value.getTime()) ? { path: [], value: INVALID_DATE } : undefined
   const isArray = Array.isArray(value)
@@ -58,10 +57,6 @@ export function lostInJson(value: unknown): Loss | undefined {
  * Compares a state with the result of loading it. A schema may transform plain values and resize arrays. It may
  * not omit a field, and it must restore what the encoding has changed.
  */
-export function lossesBetween(written: unknown, loaded: unknown): Loss[] {
-  return compareLoaded(written, loaded).losses
-}
-
 export function compareLoaded(written: unknown, loaded: unknown): Pick<Comparison, 'losses' | 'isConverted'> {
   const comparison = new Comparison()
   comparison.compare(written, loaded)
@@ -80,12 +75,9 @@ class Comparison {
     if (Object.is(written, loaded) || this.losses.length >= LOSSES_MAX) return
     if (!isObject(written)) {
       this.isConverted ||= typeof written !== 'string' || written.trim() !== loaded
-      if (
-        !isJsonPrimitive(written) &&
-        (written !== undefined || loaded === null) &&
-        !areBigints(written, loaded)
-      )
-        this.#changed(written)
+      const isRestored =
+        written === undefined ? loaded !== null : typeof written === 'bigint' && typeof loaded === 'bigint'
+      if (!isJson(written, 0) && !isRestored) this.#changed(written)
     } else if (!this.#ancestors.includes(written)) {
       this.#ancestors.push(written)
       this.#compareObject(written, loaded)
@@ -133,15 +125,12 @@ class Comparison {
   /** The positions in a resized array do not correspond. New items are usually at an end. */
   #compareEnds(written: readonly unknown[], loaded: readonly unknown[]): void {
     this.isConverted = true
+    const has = (item: object, at: number) => [written[at], ...written].some((one) => isEqual(one, item))
     for (const [at, item] of [
       [0, loaded[0]],
       [written.length - 1, loaded.at(-1)],
     ] as const)
-      if (
-        isObject(item) &&
-        isPartOf(item, written[at]) &&
-        !written.some((one) => isPartOf(item, one) && isPartOf(one, item))
-      )
+      if (isObject(item) && isPartOf(item, written[at]) && !has(item, at))
         this.#compareAt(`${at}`, written[at], item)
   }
 
@@ -159,32 +148,17 @@ class Comparison {
 /** Counts the fields or values like the lost one. */
 function countOf({ path, value }: Loss, items: readonly unknown[]): number {
   const key = path.at(-1)!
-  const parts = partsOf(items).filter(isObject)
+  const parts = [...objectsIn(items)]
   const fields = parts.filter((part) => Object.hasOwn(part, key)).map((part) => part[key])
   if (value === undefined) return fields.filter((field) => field !== undefined).length
   const candidates = /^\d+$/.test(key) ? parts : fields.filter(isObject)
   return candidates.filter((one) => describe(one) === value && !(isCollection(one) && one.size === 0)).length
 }
 
-/** True if `part` equals `whole`, except for fields that it lacks. */
-function isPartOf(part: unknown, whole: unknown, depth = 0): boolean {
-  if (depth > MATCH_DEPTH_MAX || !isObject(whole) || !(Array.isArray(part) || isPlainObject(part)))
-    return isDeepStrictEqual(part, whole)
-  return Object.entries(part).every(([key, child]) => isPartOf(child, whole[key], depth + 1))
-}
-
 /** Transforms commonly turn these values into `undefined`. */
 export function isBlank(value: unknown): boolean {
   if (Array.isArray(value) || isPlainObject(value)) return Object.keys(value).length === 0
   return !(typeof value === 'string' ? value.trim() : value)
-}
-
-function isJsonPrimitive(value: unknown): boolean {
-  return typeof value === 'string' || typeof value === 'boolean' || value === null || Number.isFinite(value)
-}
-
-function areBigints(written: unknown, loaded: unknown): boolean {
-  return typeof written === 'bigint' && typeof loaded === 'bigint'
 }
 
 /** An instance of a class without methods loses nothing as a plain object. */

@@ -7,8 +7,8 @@
  */
 import { inspect, isDeepStrictEqual, types } from 'node:util'
 import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
-import { nameOf, run, type Steps } from './conversions.js'
-import { differencesBetween, isEqual, type Path } from './differences.js'
+import { run, type Steps, stabilityTest } from './conversions.js'
+import { differencesBetween, isEqual, isPartOf, type Path } from './differences.js'
 import { invalidState, NOT_SAVED, refusal, type StateFormat } from './state-format.js'
 import type { StoredRecord } from './stored-record.js'
 import { defineField, type Fields, isObject, isPlainObject } from './values.js'
@@ -25,16 +25,12 @@ interface Omission {
   readonly parts: ReadonlyMap<unknown, Omission>
   /** The object that handlers had at the last capture. */
   live?: unknown
+  /** The index that each item of that list had then. It finds the items that a handler has modified in place. */
+  indexes?: ReadonlyMap<unknown, number>
 }
 
 /** An omitted field, and the object of the next content that it belongs to. */
 type Addition = readonly [holder: Fields, key: string, value: unknown]
-
-/** The position and text of a list's item at the last capture. */
-interface Origin {
-  readonly index: number
-  readonly text: string
-}
 
 /** The paths of the fields that only `full` has. */
 export function omittedBetween(full: unknown, visible: unknown): Path[] {
@@ -49,8 +45,6 @@ export class OmittedFields {
   #full: unknown
   #omission: Omission | undefined
   #visible: unknown
-  /** Finds the items that a handler has modified in place. */
-  readonly #origins = new WeakMap<object, Origin>()
 
   /** `migrated` stands for the content of a record below `version`. */
   constructor(
@@ -67,12 +61,12 @@ export class OmittedFields {
     this.#full = isMigrated ? migrated.content : format.parse(record.body)
     this.#visible = format.parse(body)
     this.#omission = omissionOf(this.#full, this.#visible)
-    if (this.#omission !== undefined) this.#noteOrigins(this.#omission, this.#visible, value)
+    if (this.#omission !== undefined) noteObjects(this.#omission, value)
   }
 
   /** True if the record already has every value of the last capture. */
   get isSubset(): boolean {
-    return differencesBetween(this.#visible, this.#full).every(({ before }) => before === undefined)
+    return isPartOf(this.#visible, this.#full)
   }
 
   /** `StateFormat.check` for a change. It also throws or rejects if an omitted field would be lost. */
@@ -88,15 +82,6 @@ export class OmittedFields {
         return isPlain
       }),
     )
-  }
-
-  #noteOrigins(omission: Omission, visible: unknown, live: unknown): void {
-    omission.live = live
-    const [items, liveItems] = [itemsOf(visible), itemsOf(live)]
-    for (const [index, item] of liveItems?.entries() ?? [])
-      if (isObject(item)) this.#origins.set(item, { index, text: textOf(items?.[index]) })
-    for (const [key, part] of omission.parts)
-      this.#noteOrigins(part, childOf(items ?? visible, key), childOf(liveItems ?? live, key))
   }
 
   /**
@@ -130,12 +115,12 @@ export class OmittedFields {
   }
 
   /** The earlier index of each item, or undefined for a new one. */
-  #match(earlier: unknown[], items: unknown[], live: unknown[] | undefined, { parts }: Omission, path: Path) {
+  #match(earlier: unknown[], items: unknown[], live: unknown[] | undefined, list: Omission, path: Path) {
+    const { parts, indexes } = list
     const unmatched = new Map(earlier.map((item, index) => [index, textOf(item)]))
     const origins = items.map((_, at) => {
-      const origin = this.#origins.get(live?.[at] as object)
-      const isValid = origin !== undefined && unmatched.get(origin.index) === origin.text
-      return isValid && unmatched.delete(origin.index) ? origin.index : undefined
+      const index = isObject(live?.[at]) ? indexes?.get(live[at]) : undefined
+      return unmatched.delete(index!) ? index : undefined
     })
     const byText = new Map<string, number[]>()
     for (const [index, text] of [...unmatched].reverse())
@@ -164,6 +149,13 @@ export class OmittedFields {
   }
 }
 
+function noteObjects(omission: Omission, live: unknown): void {
+  const items = itemsOf(live)
+  omission.live = live
+  if (items !== undefined) omission.indexes = new Map(Array.from(items, (item, index) => [item, index]))
+  for (const [key, part] of omission.parts) noteObjects(part, childOf(items ?? live, key))
+}
+
 /** A schema that has converted a field would convert it again, and so overwrite later changes. That field ends here. */
 function* addUnconverted(additions: readonly Addition[], load: () => unknown): Steps<void> {
   if (yield* addIfIgnored(additions, load)) return
@@ -179,9 +171,7 @@ function* addIfIgnored(additions: readonly Addition[], load: () => unknown): Ste
   const changes = differencesBetween(without, yield load)
   if (changes.length === 0) return true
   for (const [holder, key] of additions) delete holder[key]
-  // A default can be random, or the current time.
-  const varying = new Set(differencesBetween(without, yield load).map(nameOf))
-  return changes.every((one) => varying.has(nameOf(one))) && additions.every((one) => defineField(...one))
+  return !changes.some(yield* stabilityTest(without, load)) && additions.every((one) => defineField(...one))
 }
 
 /** For the index of each flagged item, the number of other items before it. */

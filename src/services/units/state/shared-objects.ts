@@ -3,7 +3,8 @@
  * result of a `state` function. Such a part is *foreign*, and the next capture replaces it with a copy.
  */
 import { types } from 'node:util'
-import { copyOf, type Fields, isCollection, isCopied, isObject, isPlainObject, mutatorsOf } from './values.js'
+import { fieldsOf } from './differences.js'
+import { copyOf, isCollection, isCopied, isObject, objectsIn, replaceMutators } from './values.js'
 
 const QUICK_DEPTH_MAX = 32
 
@@ -17,35 +18,25 @@ export function isForeign(value: object): boolean {
   return !Object.isExtensible(value) || (hasLent && lent.has(value))
 }
 
-/** Visits each object below `root` once, and enters it unless `visit` returns false. */
-function visitObjects(root: object, visit: (part: object) => boolean): void {
-  const parts = new Set([root])
-  for (const part of parts) {
-    if (!visit(part) || ArrayBuffer.isView(part)) continue
-    const children = isCollection(part) ? [...part.keys(), ...part.values()] : Object.values(part)
-    for (const child of children) if (isObject(child)) parts.add(child)
+/** Freezes all that `copyOf` copies. A change of a map or a set throws a `TypeError` with this message. */
+export function freeze<T extends object>(root: T, message: string): T {
+  const refuse = () => {
+    throw new TypeError(message)
   }
-}
-
-function refuseChange(): never {
-  throw new TypeError('the declared initial state is frozen. Modify a copy, such as structuredClone(initial)')
-}
-
-export function freezeInitial(initial: object): void {
-  visitObjects(initial, (part) => {
-    if (!isCopied(part)) return false
-    if (isCollection(part))
-      for (const name of mutatorsOf(part)) Reflect.defineProperty(part, name, { value: refuseChange })
+  for (const part of objectsIn(root, isCopied)) {
+    if (!isCopied(part)) continue
+    // `Object.freeze` does not protect the entries.
+    if (isCollection(part)) replaceMutators(part, () => refuse)
     // The items of a typed array cannot be frozen.
     if (ArrayBuffer.isView(part)) Object.preventExtensions(part)
     else Object.freeze(part)
-    return true
-  })
+  }
+  return root
 }
 
 export function lend(result: object): void {
   hasLent = true
-  visitObjects(result, (part) => isCopied(part) && Boolean(lent.add(part)))
+  objectsIn(result, (part) => isCopied(part) && Boolean(lent.add(part)))
 }
 
 /** Records the class instances in `value`, which cannot be copied. Throws if one has been in a state before. */
@@ -60,8 +51,8 @@ export function claimInstances(value: unknown, source: string): void {
     // The fields of a class with `toJSON` may include caches and settings that all its instances share.
     return !('toJSON' in part)
   }
-  visitObjects({ value }, (part) => {
-    if (!isCopied(part)) visitObjects(part, (inner) => claim(inner, part))
+  objectsIn({ value }, (part) => {
+    if (!isCopied(part)) objectsIn(part, (inner) => claim(inner, part))
     return isCopied(part)
   })
   for (const part of found) claimed.add(part)
@@ -78,7 +69,7 @@ function mayHaveForeignPart(value: unknown, depth: number): boolean {
     if (types.isMap(value))
       for (const item of value.values()) if (mayHaveForeignPart(item, depth + 1)) return true
   } else if (!ArrayBuffer.isView(value))
-    for (const key in value) if (mayHaveForeignPart((value as Fields)[key], depth + 1)) return true
+    for (const key in value) if (mayHaveForeignPart(value[key], depth + 1)) return true
   return false
 }
 
@@ -87,7 +78,7 @@ export function copyForeignParts(state: object): void {
   if (!mayHaveForeignPart(state, 0)) return
   const isReplaced = (child: unknown) => isObject(child) && isForeign(child) && isCopied(child)
   const own = (child: unknown) => (isReplaced(child) ? copyOf(child) : child)
-  visitObjects(state, (part) => {
+  objectsIn(state, (part) => {
     if (isCollection(part)) {
       const entries = [...part.entries()]
       if (!entries.some(([key, item]) => isReplaced(key) || isReplaced(item))) return true
@@ -95,16 +86,11 @@ export function copyForeignParts(state: object): void {
       for (const [key, item] of entries)
         if (types.isMap(part)) part.set(own(key), own(item))
         else part.add(own(item))
-    } else if (
-      Array.isArray(part) ||
-      isPlainObject(part) ||
-      !(ArrayBuffer.isView(part) || 'toJSON' in part)
-    ) {
-      for (const key of Object.keys(part)) {
-        const child = (part as Fields)[key]
-        if (isReplaced(child)) Reflect.set(part, key, copyOf(child))
-      }
-    } else return false
-    return true
+      return true
+    }
+    const fields = fieldsOf(part)
+    for (const [key, child] of Object.entries(fields ?? {}))
+      if (isReplaced(child)) Reflect.set(part, key, copyOf(child))
+    return fields !== undefined
   })
 }

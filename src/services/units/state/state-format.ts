@@ -18,8 +18,7 @@ import { textOf } from '../../../messaging/failures.js'
 import { issueText } from '../../../messaging/invalid-message.js'
 import { STRUCTURED_CODEC } from '../../../messaging/values/structured.js'
 import * as json from '../../../wire/json.js'
-import { type Conversion, findHarm, type HarmfulConversion } from './conversions.js'
-import { type Fallback, fallbacksOf } from './declared-fallbacks.js'
+import { changedAtEveryLoad, erasedByFallback, run, type Steps } from './conversions.js'
 import { dateMarksOf, reviveDates, validateDates } from './json-dates.js'
 import { compareLoaded, INVALID_DATE, isOwnJson, type Loss, lostInJson } from './losses.js'
 import { copyForeignParts } from './shared-objects.js'
@@ -27,14 +26,14 @@ import { STRUCTURED_TAG } from './stored-record.js'
 import { copyOf } from './values.js'
 
 export const NOT_SAVED = 'It was not saved; the last snapshot remains'
+/** Speed: nobody sees why a variant of a state is invalid, so one error serves them all. */
+const REFUSED = new Error('the variant is invalid')
 const SCRATCH_BUFFER = new ArrayBuffer(64 * 1024)
 const SCRATCH = new Uint8Array(SCRATCH_BUFFER)
 
 export class StateFormat {
   readonly #encoding: 'json' | 'structured' | Codec<unknown>
   readonly #schema: StandardSchema['~standard'] | undefined
-  readonly #shape: Shape<unknown> | undefined
-  #fallbacks: readonly Fallback[] | undefined
   /** Speed: the last result of `encode`, if its state satisfied `isOwnJson`. It needs no further walk. */
   #ownJson: Uint8Array | undefined
 
@@ -42,7 +41,6 @@ export class StateFormat {
     // Refuses a shape that is neither a schema nor a codec.
     codingOf(shape, name, 'schema')
     const isCodec = shape !== undefined && !('~standard' in shape)
-    this.#shape = shape
     this.#encoding = isCodec ? shape : encoding
     this.#schema = schemaOf(shape)
   }
@@ -173,10 +171,8 @@ export class StateFormat {
       if (losses[0] !== undefined) throw this.#lossError(losses[0], owner)
       if (!isConverted || replaces === undefined || !this.hasShape) return isPlain
       const kept = new Uint8Array(body)
-      const loaders = this.#loadersFor(written, kept, loading instanceof Promise, owner)
-      const previous = () => this.decode(replaces, refuse)
-      return andThen(findHarm({ written, loaded, previous, ...loaders }), (harm) => {
-        if (harm !== undefined) throw this.#conversionError(harm, owner)
+      return andThen(run(this.#conversionError(written, loaded, kept, replaces, owner)), (error) => {
+        if (error !== undefined) throw error
         // A codec may have reused its buffer for the variants.
         body.set(kept)
         return isPlain
@@ -184,26 +180,30 @@ export class StateFormat {
     })
   }
 
-  #loadersFor(
+  /** Applies the rules of `conversions.ts`. */
+  *#conversionError(
     written: object,
+    loaded: unknown,
     body: Uint8Array,
-    isAsync: boolean,
+    replaces: Uint8Array,
     owner: string,
-  ): Omit<Conversion, 'written' | 'loaded' | 'previous'> {
-    const refuse = refusal(`the state of ${owner}`, NOT_SAVED)
-    const encode = (state: unknown) => this.encode(state as object, owner)
-    const load = (input: unknown) => this.validate(input, refuse)
-    const reload = (state: unknown) => load(this.decode(encode(state), refuse))
-    if (this.#schema === undefined) {
-      // A field that a codec does not encode is derived or transient.
-      const canProbe = (state: unknown) => Buffer.compare(encode(state), body) !== 0
-      return { input: () => written, load: reload, reload, canProbe, fallbacks: [] }
-    }
-    this.#fallbacks ??= fallbacksOf(this.#shape)
-    const fallbacks = this.#fallbacks
-    // zod leaves a rejection unhandled if an asynchronous transform throws, as it may for an invalid value.
-    const isRisky = isAsync && Reflect.get(this.#schema, 'vendor') === 'zod' && fallbacks.length === 0
-    return { input: () => this.decode(body, refuse), load, reload, canProbe: () => !isRisky, fallbacks }
+  ): Steps<SkeinError | undefined> {
+    const validate = (input: unknown) => this.validate(input, () => REFUSED)
+    const decode = (bytes: Uint8Array) => this.decode(bytes, () => REFUSED)
+    const reload = (state: unknown) => validate(decode(this.encode(state as object, owner)))
+    const [input, load] = this.hasSchema ? [() => decode(body), validate] : [() => written, reload]
+    const previous = yield () => decode(replaces)
+    const conversion = { loaded, previous, input, load, reload, isCodec: !this.hasSchema }
+    const erased = yield* erasedByFallback(conversion)
+    const path = erased ?? (yield* changedAtEveryLoad(conversion))
+    if (path === undefined) return undefined
+    const shape = this.hasSchema ? 'schema' : 'codec'
+    const what = `the state of ${owner} has a value${path.length > 0 ? ` in ${path.join('.')}` : ''} that its ${shape}`
+    return invalidState(
+      erased
+        ? `${what} would ignore or replace with a fallback. ${NOT_SAVED}. Write a value that loads unchanged, or let the ${shape} check its list or object without a fallback`
+        : `${what} would change again at every load. ${NOT_SAVED}. Convert the value in the handler or in migrate`,
+    )
   }
 
   /** Recreates a state from its own encoding. */
@@ -211,16 +211,6 @@ export class StateFormat {
     const refuse = refusal(`the state of ${owner}`, NOT_SAVED)
     const decoded = this.decode(body, refuse)
     return (isPlain ? decoded : andThen(this.validate(decoded, refuse), copyOf)) as NowOrLater<object>
-  }
-
-  #conversionError({ kind, path }: HarmfulConversion, owner: string): SkeinError {
-    const shape = this.hasSchema ? 'schema' : 'codec'
-    const what = `the state of ${owner} has a value${path.length > 0 ? ` in ${path.join('.')}` : ''} that its ${shape}`
-    return invalidState(
-      kind === 'fallback'
-        ? `${what} would replace with a fallback. ${NOT_SAVED}. Write only values that are valid without the fallback`
-        : `${what} would change again at every load. ${NOT_SAVED}. Convert the value in the handler or in migrate`,
-    )
   }
 
   #lossError({ path, value }: Loss, owner: string): SkeinError {

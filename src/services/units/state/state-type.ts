@@ -10,21 +10,23 @@ import { UNIT_LIMITS } from '../limits.js'
 import {
   DeclaredFields,
   type FieldChanges,
-  fieldAt,
   type Gap,
   lacks,
   objectPathsIn,
   splitDigests,
 } from './declared-fields.js'
-import type { Path } from './differences.js'
-import { lossesBetween } from './losses.js'
+import { type Path, partAt } from './differences.js'
+import { compareLoaded } from './losses.js'
 import { OmittedFields, omittedBetween } from './omitted-fields.js'
 import type { StateOptions } from './options.js'
-import { claimInstances, freezeInitial, isForeign, lend } from './shared-objects.js'
+import { claimInstances, freeze, isForeign, lend } from './shared-objects.js'
 import { invalidState, StateFormat } from './state-format.js'
 import { loadRefusal, StateUpgrade, UNCHANGED } from './state-upgrade.js'
 import type { StoredRecord } from './stored-record.js'
-import { copyOf, type Fields, isCopied, isObject, isPlainObject, isPlainTree, partsOf } from './values.js'
+import { copyOf, type Fields, isCopied, isObject, isPlainObject, isPlainTree, objectsIn } from './values.js'
+
+const INITIAL_IS_FROZEN =
+  'the declared initial state is frozen. Modify a copy, such as structuredClone(initial)'
 
 type Mismatch = EventOf<'stateMismatch'>
 
@@ -84,7 +86,7 @@ export class StateType {
         'at least 1, because migrate converts lower versions',
       )
     this.#migrate = migrate
-    if (!this.isComputed) freezeInitial(state)
+    if (!this.isComputed) freeze(state, INITIAL_IS_FROZEN)
   }
 
   /** True if the initial state may differ next time, so that it must be stored. */
@@ -115,9 +117,9 @@ export class StateType {
     this.#objectPaths ??=
       initial instanceof StateFunction ? initial.objectPaths : objectPathsIn(initial.initial)
     for (const path of this.#objectPaths ?? []) {
-      const field = fieldAt(value, path)
+      const field = partAt(value, path)
       if (isObject(field) && isForeign(field))
-        Reflect.set(fieldAt(value, path.slice(0, -1)) as object, path.at(-1)!, copyOf(field))
+        Reflect.set(partAt(value, path.slice(0, -1)) as object, path.at(-1)!, copyOf(field))
     }
   }
 
@@ -196,10 +198,10 @@ export class StateType {
 
   /** A default may be a shared instance of a class. If the schema cannot copy it, the next write is refused. */
   async #recreated(value: Fields, owner: string): Promise<Fields> {
-    if (partsOf(value).every((part) => !isObject(part) || isCopied(part))) return value
+    if ([...objectsIn(value)].every(isCopied)) return value
     try {
       const copy = await this.format.restore(this.format.encode(value, owner), false, owner)
-      return lossesBetween(value, copy).length === 0 ? (copy as Fields) : value
+      return compareLoaded(value, copy).losses.length === 0 ? (copy as Fields) : value
     } catch {
       return value
     }

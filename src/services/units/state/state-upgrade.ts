@@ -1,7 +1,7 @@
 /** Fits one stored state to the current declaration: it adds the fields that a release has added. */
 import type { Refuse } from '../../../messaging/codecs/shape.js'
-import { type FieldChanges, fieldAt, type Gap, lacks } from './declared-fields.js'
-import { type Path, withPart } from './differences.js'
+import { type FieldChanges, type Gap, lacks } from './declared-fields.js'
+import { type Path, partAt, withPart } from './differences.js'
 import { claimInstances } from './shared-objects.js'
 import { invalidState, refusal, type StateFormat } from './state-format.js'
 import { copyOf, defineField, type Fields } from './values.js'
@@ -64,7 +64,7 @@ export class StateUpgrade {
   /** Gives `value` the added fields that it still lacks. `copy` makes the instance's own copy of an initial value. */
   async fillGaps(value: Fields, copy: (initial: unknown) => unknown): Promise<void> {
     for (const { path, initial } of this.#lackingIn(value, 'added')) {
-      const [holder, key, field] = [fieldAt(value, path.slice(0, -1)) as Fields, path.at(-1)!, copy(initial)]
+      const [holder, key, field] = [partAt(value, path.slice(0, -1)) as Fields, path.at(-1)!, copy(initial)]
       claimInstances(field, `the state function of ${this.owner}`)
       defineField(holder, key, field)
       // The stored object is another variant of a union. If the initial state fails too, the next write reports why.

@@ -17,6 +17,7 @@ import type {
 } from './options.js'
 import { StateType } from './state-type.js'
 import { type TypedEntities, typedEntities } from './typed-entity.js'
+import { isPlainObject } from './values.js'
 
 const COMMON = {
   state: true,
@@ -50,11 +51,7 @@ const isFunction = callable()
 
 /** An instance of a class may have a field named `state`, so only an object literal declares one. */
 export function hasState(options: unknown): options is StateOptions<object> {
-  if (typeof options !== 'object' || options === null) return false
-  // A literal of another realm has a different `Object.prototype`.
-  const prototype = Object.getPrototypeOf(options)
-  if (prototype === null || Object.getPrototypeOf(prototype) !== null) return false
-  return ['state', ...MISTAKEN_STATE_KEYS].some((key) => key in options)
+  return isPlainObject(options) && ['state', ...MISTAKEN_STATE_KEYS].some((key) => key in options)
 }
 
 /** The caller reads the options of the shards from `reader`. */

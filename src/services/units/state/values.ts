@@ -1,5 +1,6 @@
 /** Copies and freezes the objects of a typed state. */
 import { types } from 'node:util'
+import { isPlain } from '../../../messaging/values/value-form.js'
 
 export type Fields = Record<string, unknown>
 
@@ -9,10 +10,7 @@ export function isObject(value: unknown): value is Fields {
 
 /** False for arrays and class instances. */
 export function isPlainObject(value: unknown): value is Fields {
-  if (!isObject(value)) return false
-  // A plain object of another realm has a different `Object.prototype`.
-  const prototype = Object.getPrototypeOf(value)
-  return prototype === Object.prototype || prototype === null || Object.getPrototypeOf(prototype) === null
+  return isObject(value) && isPlain(value)
 }
 
 /** True if `value` has only arrays, object literals and primitives that can be cloned, and no object twice. */
@@ -69,14 +67,13 @@ function shallowCopyOf(value: object): object | undefined {
   return types.isMap(value) ? new Map() : new Set()
 }
 
-/** Lists a value, and the keys and values below it. It enters each object once. */
-export function partsOf(value: unknown): unknown[] {
-  const [parts, seen] = [[value], new Set<object>()]
+/** Lists `root` and the objects below it. `enters` sees each object once, before its children are read. */
+export function objectsIn(root: object, enters: (part: object) => boolean = () => true): Set<Fields> {
+  const parts = new Set([root as Fields])
   for (const part of parts) {
-    if (!isObject(part) || ArrayBuffer.isView(part) || seen.has(part)) continue
-    seen.add(part)
-    for (const entry of types.isMap(part) || types.isSet(part) ? part.entries() : Object.entries(part))
-      parts.push(...entry)
+    if (!enters(part) || ArrayBuffer.isView(part)) continue
+    const children = isCollection(part) ? [...part.keys(), ...part.values()] : Object.values(part)
+    for (const child of children) if (isObject(child)) parts.add(child)
   }
   return parts
 }
@@ -85,22 +82,10 @@ export function isCollection(value: unknown): value is Map<unknown, unknown> | S
   return types.isMap(value) || types.isSet(value)
 }
 
-export function mutatorsOf(collection: object): string[] {
-  return [types.isMap(collection) ? 'set' : 'add', 'delete', 'clear']
-}
-
-function refuseChange(): never {
-  throw new TypeError('a handler with readOnly: true cannot modify the state. Remove that option')
-}
-
-/** Freezes plain objects, arrays, maps and sets at any depth. */
-export function freeze<T>(value: T): T {
-  if (!isObject(value) || Object.isFrozen(value)) return value
-  if (isCollection(value)) {
-    // `Object.freeze` does not protect the entries.
-    for (const method of mutatorsOf(value)) Object.defineProperty(value, method, { value: refuseChange })
-  } else if (!Array.isArray(value) && !isPlainObject(value)) return value
-  Object.freeze(value)
-  for (const child of isCollection(value) ? value.values() : Object.values(value)) freeze(child)
-  return value
+/** Gives a map or a set its own methods in place of those that modify it. Without `methodOf`, it removes them. */
+export function replaceMutators(collection: object, methodOf?: (name: string) => unknown): void {
+  for (const name of [types.isMap(collection) ? 'set' : 'add', 'delete', 'clear'])
+    if (methodOf === undefined) Reflect.deleteProperty(collection, name)
+    else
+      Reflect.defineProperty(collection, name, { value: methodOf(name), writable: true, configurable: true })
 }

@@ -25,7 +25,13 @@ let serial = 0
 
 type Row = [name: string, shape: State, field: unknown, earlier?: unknown]
 const pair = z.object({ a: count, b: count })
+const cart = z.object({ all: numbers }).transform(({ all }) => ({ all, total: all.length }))
 const ERASED: Row[] = [
+  ['a list that has become too short', zod(numbers.min(2).catch([])), [1], [1, 2]],
+  ['an object that was invalid before', zod(pair.catch({ a: 1, b: 1 })), { a: 6, b: 0 }, { a: 5, b: 0 }],
+  ['a varying fallback', zod(pair.catch(() => ({ a: ++serial, b: 1 }))), { a: 5, b: 0 }, { a: 5, b: 2 }],
+  ['a hand-written fallback', zod(z.any().transform((all) => (all[0] > 0 ? all : []))), [0], []],
+  ['a list that the schema ignores', zod(z.preprocess(() => [], numbers)), [1, 2], [1]],
   ['a list', zod(z.array(count).catch([])), [1, 0], [1]],
   ['the first item of a list', zod(z.array(count).catch([])), [0], []],
   ['an object', zod(pair.catch({ a: 1, b: 1 })), { a: 5, b: 0 }, { a: 5, b: 2 }],
@@ -58,7 +64,7 @@ const REPLACED: Row[] = [
     [{ a: 5, b: 2 }],
   ],
   ['a moved item', zod(z.array(pair.catch({ a: 1, b: 1 }))), [{ a: 5 }], [{ a: 5, b: 2 }, { a: 5 }]],
-  ['within another fallback', zod(quantity).catch({ field: 1 }), 0, 2],
+  ['within another fallback', zod(quantity).catch({ field: 3 }), 0, 2],
   ['one of two fields', zod(z.object({ a: quantity, b: quantity })), { a: 2, b: 0 }, { a: 2, b: 2 }],
   ['an empty list', codec(numbers.min(1).catch([1])), [], [2]],
   ['a varying fallback', zod(count.catch(() => ++serial)), -1, 2],
@@ -79,13 +85,14 @@ const NORMALIZED: Row[] = [
   ['rounding', codec(z.number().transform(Math.round).catch(0)), 0.2],
   ['a clamp', zod(clamped), -5],
   ['a clamp to the fallback', zod(z.lazy(() => clamped.catch(0))), -5],
-  ['a clamp within a fallback', zod(clamped).catch({ field: 0 }), -5],
-  ['a filter', zod(numbers.transform(positive)), [0, -1]],
-  ['a filter with catch', zod(numbers.transform(positive).catch([])), [0, -1]],
+  ['a clamp within a fallback', zod(clamped).catch({ field: 1 }), -5],
+  ['a filter', zod(numbers.transform(positive)), [0, -1], [0]],
+  ['a filter with catch', zod(numbers.transform(positive).catch([])), [0, -1], [0, 1]],
   [
     'a filter with fallback',
     valibot(v.fallback(v.pipe(v.array(v.number()), v.transform(positive)), [])),
-    [0],
+    [0, 0],
+    [0, 1],
   ],
   ['a sort', zod(z.array(count.catch(1)).transform(sorted)), [3, 2, 1]],
   ['a limit', zod(z.array(z.any()).transform((all) => all.slice(-1))), [1, 2]],
@@ -101,7 +108,14 @@ const NORMALIZED: Row[] = [
   ],
   ['a floating-point error', zod(numbers.transform(shares)), Array(6).fill(1)],
   ['a field that is reset', codec(z.any().transform(() => false)), true],
-  ['a list that is reset', zod(z.preprocess(() => [], numbers)), [1, 2], [1]],
+  ['a list that is reset', zod(numbers.transform(() => [])), [1, 2], [1]],
+  ['a list that a codec resets', codec(z.any().transform(() => [])), [1], []],
+  [
+    'a derived total within a fallback',
+    zod(cart.catch({ all: [], total: 0 })),
+    { all: [], total: 1 },
+    { all: [1], total: 1 },
+  ],
   ['a reset to a varying value', zod(z.any().transform(() => `id ${++serial}`)), 'a'],
   [
     'a sort that swaps ties',
@@ -164,6 +178,14 @@ it('values that a fallback replaces neither block later writes nor hide a loss',
   await call(set({ byUser: Object.fromEntries([...'abcdefghijklmnopqrst'].map((name) => [name, 0])) }))
   await call(({ lines }) => lines.push(1))
   await expect(call(({ lines }) => lines.push(0))).rejects.toThrow('fallback')
+})
+
+it('many items with a derived field do not hide an erased one', async () => {
+  const schema = zod(z.array(cart.catch({ all: [], total: 0 })))
+  const carts = (all: unknown[]) => Array.from({ length: 50 }, () => ({ all, total: 1 }))
+  const written = carts([1, 2]).map((one, at) => (at === 30 ? { ...one, all: [1, 'two'] } : one))
+  await check('json', schema, carts([1, 2]), carts([1]))
+  await expect(check('json', schema, written, carts([1]))).rejects.toThrow('field.30')
 })
 
 it('the checks enter maps and sets', async () => {
