@@ -30,6 +30,8 @@ export interface Conversion {
   /** Encodes a state, and loads the result. */
   reload(state: unknown): NowOrLater<unknown>
   readonly isCodec: boolean
+  /** Speed: what all writes of one schema share. A refusal costs as much as several validations. */
+  readonly known: { loadsInvalidState?: boolean }
 }
 
 /** Yields tasks, and receives their results. A task that fails has the result `undefined`. */
@@ -121,7 +123,7 @@ function editedIndexes(items: readonly unknown[], earlier: readonly unknown[]): 
 }
 
 function* isErased(conversion: Conversion, { path, before, after, changes }: Part): Steps<boolean> {
-  const { input, load, loaded, previous } = conversion
+  const { input, load, loaded, previous, known } = conversion
   const loadWith = (part: unknown) => () => load(withPart(input(), path, part))
   function* loadsAs(expected: unknown, part: unknown): Steps<boolean> {
     const result = yield loadWith(part)
@@ -132,6 +134,8 @@ function* isErased(conversion: Conversion, { path, before, after, changes }: Par
   // A filter would not empty a list with an item that loads alone.
   for (const item of isEmptied && before.length > 1 ? [before[0], before.at(-1)] : [])
     if (!isBlank(partAt(yield loadWith([item]), path))) return true
+  known.loadsInvalidState ??= (yield () => load(INVALID_PART)) !== undefined
+  if (path.length === 0 && !known.loadsInvalidState) return false
   if (!(yield* loadsAs(loaded, INVALID_PART))) return false
   const earlier = partAt(previous, path)
   // Safety: a fallback that equals the earlier value looks like a part that is never read. Only a codec may have those.

@@ -34,6 +34,8 @@ const SCRATCH = new Uint8Array(SCRATCH_BUFFER)
 export class StateFormat {
   readonly #encoding: 'json' | 'structured' | Codec<unknown>
   readonly #schema: StandardSchema['~standard'] | undefined
+  /** See `Conversion`. */
+  readonly #known = {}
   /** Speed: the last result of `encode`, if its state satisfied `isOwnJson`. It needs no further walk. */
   #ownJson: Uint8Array | undefined
 
@@ -193,7 +195,7 @@ export class StateFormat {
     const reload = (state: unknown) => validate(decode(this.encode(state as object, owner)))
     const [input, load] = this.hasSchema ? [() => decode(body), validate] : [() => written, reload]
     const previous = yield () => decode(replaces)
-    const conversion = { loaded, previous, input, load, reload, isCodec: !this.hasSchema }
+    const conversion = { loaded, previous, input, load, reload, isCodec: !this.hasSchema, known: this.#known }
     const erased = yield* erasedByFallback(conversion)
     const path = erased ?? (yield* changedAtEveryLoad(conversion))
     if (path === undefined) return undefined
