@@ -8,6 +8,7 @@ import { brandClass, isSkeinError } from '../base/errors.js'
 import { processWide } from '../base/platform/process-wide.js'
 import { stackless } from '../base/platform/stackless.js'
 import { encodeHeaders, type MessageHeaders } from './headers.js'
+import { redactedTexts } from './invalid-message.js'
 import { MESSAGING_LIMITS } from './limits.js'
 import {
   annotatedDetails,
@@ -96,7 +97,9 @@ export function encodeErrorDetails(error: unknown, extra: readonly string[]): Ui
     ? { code: JSON.stringify(declared.code), details: declared.encoded.json }
     : {}
   let bytesLeft = MESSAGING_LIMITS.errorDetailsBytesMax - annotations.length
-  for (const key of new Set([...Object.keys(own), ...keys, ...extra])) {
+  // The `stack` and `issues` of a schema's refusal can quote the refused value.
+  const wanted = redactedTexts.has(origin as object) ? [] : extra
+  for (const key of new Set([...Object.keys(own), ...keys, ...wanted])) {
     const json = Object.hasOwn(own, key)
       ? own[key]
       : propertyAsJson(declared ? originOf(declared.cause) : origin, key, extra.includes(key))

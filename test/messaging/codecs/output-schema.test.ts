@@ -1,5 +1,6 @@
 /** What a handler's node sends for a type with an `output` schema, and what its caller gets. */
 import { randomUUID } from 'node:crypto'
+import { inspect } from 'node:util'
 import { type } from 'arktype'
 import fc from 'fast-check'
 import * as v from 'valibot'
@@ -249,7 +250,7 @@ describe('for any schema and response', () => {
 })
 
 it.each(['json', 'structured'] as const)('every kind of call gets the result, with %s', async (encoding) => {
-  await using test = await testCluster({ nodes: 2 })
+  await using test = await testCluster({ nodes: 2, messaging: { errorProperties: ['stack', 'issues'] } })
   const [a, b] = test.nodes
   const output = v.pipe(
     v.object({ n: v.number() }),
@@ -292,10 +293,10 @@ it.each(['json', 'structured'] as const)('every kind of call gets the result, wi
   }
   // valibot quotes the value that it refuses.
   for (const error of await outcomes(callAll(SECRET).map((call) => errorOf(call))))
-    expect([error.message.includes('n: the schema refuses it'), error.message.includes(SECRET)]).toEqual([
-      true,
-      false,
-    ])
+    expect([
+      error.message.includes('n: the schema refuses it'),
+      inspect(error, { depth: 9 }).includes(SECRET),
+    ]).toEqual([true, false])
   expect(logged[0]).toContain(SECRET)
 })
 
