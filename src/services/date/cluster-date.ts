@@ -3,7 +3,8 @@
  *
  * - A node follows its own clock, unless a majority agrees on another date.
  * - Without a majority, it keeps the date that it had, also when its own clock steps.
- * - A joiner takes the date of the first neighbour that answers.
+ * - A joiner takes the date of the first neighbour that has one.
+ * - A node that does not use the date only answers with its wall clock.
  *
  * Each date here is an *offset* from the node's monotonic clock, so it keeps running when a wall clock is set.
  */
@@ -53,6 +54,7 @@ export class ClusterDate {
   readonly listeners = new Set<() => void>()
   readonly #runtime: ServiceRuntime
   readonly #wallMs: () => number
+  readonly #used = new Deferred<void>()
   /** Undefined until a joiner has taken the cluster's date. */
   #offsetMs: number | undefined
   /** The offset of the wall clock when the last comparison began. */
@@ -78,15 +80,29 @@ export class ClusterDate {
     const onArrival = () => {
       if (this.#offsetMs === undefined && this.#running === undefined) this.#compare()
     }
-    for (const type of ['memberJoined', 'memberWeaklyUp', 'memberUp'] as const)
-      cluster.on(type, internal(onArrival))
+    let isClosed = false
     const check = () => {
+      if (isClosed) return
       this.#timer = clock.schedule(CHECK_MS, check)
       this.nowMs()
       if (this.#running === undefined && clock.nowMs() >= this.#compareAtMs) this.#compare()
     }
-    cluster.once('listening', check)
-    cluster.once('closed', () => this.#timer?.cancel())
+    cluster.once('listening', async () => {
+      await this.#used.promise
+      for (const type of ['memberJoined', 'memberWeaklyUp', 'memberUp'] as const)
+        cluster.on(type, internal(onArrival))
+      check()
+    })
+    cluster.once('closed', () => {
+      isClosed = true
+      this.#timer?.cancel()
+      this.#endJoining()
+    })
+  }
+
+  /** Starts the comparisons. Call it before any use of the date. */
+  use(): void {
+    this.#used.resolve()
   }
 
   /** Milliseconds since 1970. It never waits. After a step of the wall clock, it starts a comparison. */

@@ -52,6 +52,8 @@ export function cronCoordinator(cluster: CronCluster, extra?: unknown): CronCoor
   refuseOptions(extra)
   if (typeof cluster?.tryLock !== 'function')
     throw new InvalidOptionError('cluster', cluster, 'what joinCluster resolves with')
+  const date = (cluster as { [CLUSTER_DATE]?: ClusterDate })[CLUSTER_DATE]
+  date?.use()
   const runs = new Map<string, { readonly lock: Lock; readonly complete: () => void }>()
   const tasks = new CronTasks()
   const onComplete = (key: string) => {
@@ -61,7 +63,7 @@ export function cronCoordinator(cluster: CronCluster, extra?: unknown): CronCoor
   return {
     async shouldRun(key, ttlMs) {
       // `node-cron` follows the host's clock, so a node with a wrong one would ask too early, or repeat a run.
-      const fault = await (cluster as { [CLUSTER_DATE]?: ClusterDate })[CLUSTER_DATE]?.verify()
+      const fault = await date?.verify()
       if (fault !== undefined)
         throw new SkeinError('ERR_SKEIN_FENCED', `${key} is left to other nodes: ${fault}`)
       const timeoutMs = Math.min(Math.max(1, Math.ceil(ttlMs)), 2 ** 31 - 1 - SKEW_MS)

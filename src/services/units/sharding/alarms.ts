@@ -11,7 +11,7 @@ import { RequestDeclined } from '../../../messaging/failures.js'
 import type { ClusterDate } from '../../date/cluster-date.js'
 import { UNIT_LIMITS } from '../limits.js'
 
-export type UnitDate = Pick<ClusterDate, 'nowMs' | 'joining' | 'listeners'>
+export type UnitDate = Pick<ClusterDate, 'use' | 'nowMs' | 'joining' | 'listeners'>
 
 /** What the node provides to the alarms of a shard. */
 export interface AlarmHost {

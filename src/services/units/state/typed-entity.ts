@@ -60,6 +60,7 @@ export function typedEntities(
         )
       },
   )
+  date.use()
   const declaration = { handle: method, start, alarm, stop, dateMs: date.nowMs }
   return {
     hasAlarms: alarm !== undefined,
