@@ -64,8 +64,7 @@ export function* stabilityTest(loaded: unknown, load: () => unknown): Steps<(one
 
 /** Rule 1. Returns the path of a value that the fallback would replace. */
 export function* erasedByFallback(conversion: Conversion): Steps<Path | undefined> {
-  const { input, previous, loaded } = conversion
-  const parts = modifiedParts(input(), previous, loaded)
+  const parts = modifiedParts(conversion.input(), conversion.previous, conversion.loaded)
   // Many items may differ in the same derived field. They must not use up the checks.
   const unlike = new Map(parts.map((part) => [`${part.changes.length} ${part.changes[0]!.path}`, part]))
   for (const part of [...new Set([...unlike.values(), ...parts])].slice(0, CHECKED_PARTS_MAX))
@@ -89,7 +88,7 @@ function modifiedParts(
   const [fields = {}, former, results] = [before, earlier, after].map(fieldsOf)
   if (path.length > 0 && (!former || isNew(fields, former) || isEqual(before, earlier))) return []
   const changes = differencesBetween(before, after)
-  if (changes.every(isEquivalent) || ancestors.includes(before)) return []
+  if (changes.every(isEquivalent) || areMoves(changes) || ancestors.includes(before)) return []
   const keys =
     Array.isArray(fields) && Array.isArray(former) ? editedIndexes(fields, former) : Object.keys(fields)
   const below = keys.flatMap((key) =>
@@ -103,6 +102,15 @@ function isEquivalent({ before, after }: Difference): boolean {
   if (typeof before === 'string' && typeof after === 'string')
     return before.trim().toLowerCase() === after.toLowerCase()
   return before === undefined || (typeof before === 'number' && after === Math.round(before))
+}
+
+/** Speed: neither do primitive values that have only changed places, as in a sort. */
+function areMoves(changes: readonly Difference[]): boolean {
+  const sorted = (side: 'before' | 'after') => `${changes.map((one) => String(one[side])).sort()}`
+  return (
+    !changes.some((one) => isObject(one.before) || isObject(one.after)) &&
+    sorted('before') === sorted('after')
+  )
 }
 
 /**

@@ -116,10 +116,9 @@ export class OmittedFields {
 
   /** The earlier index of each item, or undefined for a new one. */
   #match(earlier: unknown[], items: unknown[], live: unknown[] | undefined, list: Omission, path: Path) {
-    const { parts, indexes } = list
     const unmatched = new Map(earlier.map((item, index) => [index, textOf(item)]))
     const origins = items.map((_, at) => {
-      const index = isObject(live?.[at]) ? indexes?.get(live[at]) : undefined
+      const index = isObject(live?.[at]) ? list.indexes?.get(live[at]) : undefined
       return unmatched.delete(index!) ? index : undefined
     })
     const byText = new Map<string, number[]>()
@@ -136,8 +135,8 @@ export class OmittedFields {
     ]
     const places = new Set(added.values())
     for (const [index, place] of removed)
-      if (parts.has(index) && places.has(place))
-        throw this.#replaced([...path, `${index}`], parts.get(index)!)
+      if (list.parts.has(index) && places.has(place))
+        throw this.#replaced([...path, `${index}`], list.parts.get(index)!)
     return origins
   }
 
