@@ -13,7 +13,7 @@ export interface UnitFault {
   /** The name of the sharded type, singleton or job. */
   readonly name: string
   readonly nodeId: string
-  /** For `hang`: the topic of the `message()` type, or `(bytes)`, `(start)` or `(alarm)`. */
+  /** For `hang`: the topic of the `message()` type, or `(bytes)`, `(start)`, `(stop)` or `(alarm)`. */
   readonly messageType?: string | undefined
   /** How many have this fault. A node counts up to 10,000 failures for each reason. */
   readonly count: number

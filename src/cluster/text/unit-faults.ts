@@ -18,6 +18,7 @@ export function unitFaultText(fault: Omit<UnitFault, 'why'>, detail = ''): strin
 
 const ACTIVITIES = new Map([
   ['(start)', 'starting'],
+  ['(stop)', 'stopping'],
   ['(alarm)', 'handling an alarm'],
   ['(bytes)', 'handling a message'],
 ])

@@ -19,7 +19,7 @@ export type LocalFault = Pick<UnitFault, 'reason' | 'name' | 'messageType' | 'co
 }
 
 /** A message, the hook that runs instead of a handler, or a periodic write. */
-export type Activity = Uint8Array | '(start)' | '(alarm)' | '(save)'
+export type Activity = Uint8Array | '(start)' | '(stop)' | '(alarm)' | '(save)'
 
 const STEPS = ['save', 'load', 'alarm', 'session'] as const
 type Step = (typeof STEPS)[number]

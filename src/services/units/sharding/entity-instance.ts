@@ -53,6 +53,8 @@ export interface InstancePorts {
   hasShardStopped(): boolean
   /** Starts the next instance, within a turn of the entity's mailbox. */
   restart(id: string): Promise<unknown> | undefined
+  /** Reports a `stop` hook that hangs. */
+  watchStop<T>(id: string, result: T): T
   failed(id: string, error: unknown): void
 }
 
@@ -262,7 +264,7 @@ export class EntityInstance implements StateSlot, InstanceSlot {
     try {
       if (entity === undefined) return
       const record = this.record()
-      await entity.stop?.()
+      await this.#ports.watchStop(this.id, entity.stop?.())
       if (state === undefined || this.isDiscarded) return
       await (entity.stop === undefined ? state.captureMetadata() : state.capture())
       if (record !== this.record()) await this.write().catch(unlessFenced)

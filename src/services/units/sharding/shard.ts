@@ -135,7 +135,9 @@ export class Entities {
       const resident = this.#residents.get(id)!
       return resident.entity || context.signal.aborted ? undefined : this.#createEntity(resident)
     }
-    this.#instancePorts = { context, states, gate, copies, failed, snapshots, hasShardStopped, restart }
+    const watchStop = <T>(id: string, result: T) => this.#watch(id, '(stop)', result)
+    const calls = { copies, failed, hasShardStopped, restart, watchStop }
+    this.#instancePorts = { context, states, gate, snapshots, ...calls }
     if (typeof factory !== 'function' && factory.hasAlarms && alarms !== undefined)
       this.#alarms = new Alarms({
         ...alarms,

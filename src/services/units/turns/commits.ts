@@ -62,7 +62,7 @@ interface Message {
   committed: StateRecord
   isAsync: boolean
   /** Resolves when the handler's calls of `save()` have settled. */
-  saves: Promise<unknown> | undefined
+  saves?: Promise<unknown>
 }
 
 /** The outputs that wait for one write. */
@@ -127,15 +127,7 @@ export class Commits<Value = unknown> implements TurnState {
     const bytes = mayWait ? new Uint8Array(borrowed) : borrowed
     return andThen(prepared, (value) => {
       const record = this.slot.record()
-      const message: Message = {
-        turn,
-        isReadOnly,
-        beforeSave,
-        record,
-        committed: record,
-        isAsync: false,
-        saves: undefined,
-      }
+      const message: Message = { turn, isReadOnly, beforeSave, record, committed: record, isAsync: false }
       const begin = () => {
         if (this.#loss !== undefined) throw this.#loss.error
         const result = turn.begin(() => handler(value, bytes), this.#isAtomic ? this : undefined, isReadOnly)
@@ -190,11 +182,9 @@ export class Commits<Value = unknown> implements TurnState {
     if (isReadOnly) message.record = this.slot.record()
     // Safety: another branch of the handler, as in a `Promise.all`, may change the state later.
     let isChanged = (isAsync && !isReadOnly && !hasHooks) || message.record !== this.slot.record()
-    try {
-      isChanged ||= await this.state.differs(isReadOnly)
-    } catch {
-      isChanged = true
-    }
+    // A state that cannot be serialized has changed too.
+    const differs = async () => this.state.differs(isReadOnly)
+    isChanged ||= await differs().catch(() => true)
     // What `run` has done during the handler is lost. So it repeats all its unsaved work, as after a crash.
     const repeatsRun = background === 'run' && isAsync && !isReadOnly
     if (isChanged && !this.isDiscarded) this.#discard(repeatsRun ? message.committed : message.record)

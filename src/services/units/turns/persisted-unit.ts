@@ -56,13 +56,14 @@ export class PersistedUnit<Value> {
   #placeholder: Uint8Array | undefined
   /** Resolves when each `run` so far has ended. */
   #work: Promise<unknown> | undefined
+  #isRunWaiting = false
   readonly #failure = new Deferred<never>()
   readonly #snapshot = { revision: 0, checkpoint: () => wholeCheckpoint(this.record ?? this.#placeholder!) }
   readonly #gate: SaveGate
 
   constructor(
     private readonly definition: UnitDefinition<Value>,
-    private readonly units: Pick<UnitService, 'supervisor' | 'faults'>,
+    private readonly units: Pick<UnitService, 'supervisor' | 'faults' | 'runtime'>,
     private readonly context: UnitContext,
     private record: StateRecord,
     saveState: SaveState,
@@ -148,7 +149,7 @@ export class PersistedUnit<Value> {
     commits = new Commits(state, slot, definition.rules)
     await definition.start?.(state, context)
     this.#instance = { state, commits, context, isStopped: false }
-    this.#run(this.#instance)
+    this.#run()
   }
 
   #contextOf(signal: AbortSignal, save: () => Promise<number | undefined>): UnitContext {
@@ -166,16 +167,23 @@ export class PersistedUnit<Value> {
     return own
   }
 
-  /** Safety: two calls of `run` never overlap. Messages do not wait for the earlier one. */
-  #run({ state, commits, context }: Instance<Value>): void {
-    const { hooks } = this.definition
-    if (hooks.run === undefined) return
-    const run = async () => void (context.signal.aborted || (await hooks.run!(state.value, context)))
+  /** Safety: two calls of `run` never overlap. Nothing else waits for the earlier one, which may await a message. */
+  #run(): void {
+    if (this.definition.hooks.run === undefined || this.#isRunWaiting) return
+    this.#isRunWaiting = true
     // An earlier `run` that ignores its signal is reported as a start that hangs.
-    const earlier = this.units.faults.watch(context.name, undefined, '(start)', this.#work)
-    this.#work = (earlier?.then(run) ?? run()).catch((error) => {
-      if (!commits.isDiscarded && !context.signal.aborted) this.#failure.reject(error)
-    })
+    const earlier = this.units.faults.watch(this.context.name, undefined, '(start)', this.#work)
+    this.#work = earlier?.then(() => this.#runLatest()) ?? this.#runLatest()
+  }
+
+  async #runLatest(): Promise<void> {
+    const { state, context } = this.#instance
+    this.#isRunWaiting = false
+    try {
+      if (!context.signal.aborted) await this.definition.hooks.run!(state.value, context)
+    } catch (error) {
+      if (!context.signal.aborted) this.#failure.reject(error)
+    }
   }
 
   /** Call it within a turn of the mailbox. If it fails, the supervisor starts the unit again. */
@@ -190,22 +198,22 @@ export class PersistedUnit<Value> {
 
   async #stop(): Promise<void> {
     const { hooks, savesStop } = this.definition
-    const instance = this.#instance
-    if (instance.isStopped) return
-    instance.isStopped = true
+    const { state, commits, isStopped } = this.#instance
+    if (isStopped) return
+    this.#instance.isStopped = true
     // A failed write of an earlier message goes back further.
-    await instance.commits.pending?.catch(() => {})
+    await commits.pending?.catch(() => {})
     if (hooks.stop === undefined) return
-    await this.#work
-    const { record } = this
+    const [{ record }, unit] = [this, this.context.name]
     try {
-      await hooks.stop(instance.state.value)
+      await this.units.faults.watch(unit, undefined, '(stop)', hooks.stop(state.value))
     } catch (error) {
-      // The hook of a discarded instance may await a `save()`, which rejects.
-      if (!instance.commits.isDiscarded || !isCode(error, 'ERR_SKEIN_FENCED')) throw error
+      if (!commits.isDiscarded) throw error
+      // The next instance starts regardless. The hook may have awaited a `save()`, which rejects.
+      if (!isCode(error, 'ERR_SKEIN_FENCED')) this.units.runtime.publish({ type: 'unitFailed', unit, error })
     }
-    if (savesStop && !instance.commits.isDiscarded) await instance.state.capture()
-    if (record !== this.record) await this.#gate.save(this.context.name).catch(unlessFenced)
+    if (savesStop && !commits.isDiscarded) await state.capture()
+    if (record !== this.record) await this.#gate.save(unit).catch(unlessFenced)
   }
 
   #put(record: StateRecord): void {

@@ -10,6 +10,11 @@ import {
 import { testCluster } from '../../../support/test-cluster.js'
 import { app, KINDS, set } from '../state/app.js'
 
+function refuse(state: { n: number }): never {
+  state.n += 1
+  throw new Error('declined')
+}
+
 describe.each(KINDS)('a typed state (%s)', (kind) => {
   it('loses the messages of a failed save, and the running one that has seen them', async () => {
     const { begin, call, read, test } = await app({ state: { items: [] } }, kind)
@@ -54,6 +59,18 @@ describe.each(KINDS)('a typed state (%s)', (kind) => {
     expect(hooks).toEqual(['start 0', ...(kind === 'sharded' ? [] : ['run ends']), 'stop', 'start 1'])
   })
 
+  it('reports a stop that throws or hangs in an undo, and restarts without a backoff', async () => {
+    const stops = [() => Promise.reject(new Error('not closed')), () => test.sleep(9000)]
+    const { call, read, test, events } = await app({ state: { n: 0 }, stop: () => stops.shift()?.() }, kind)
+    const fence = await call((_, context) => context.fence)
+    await expect(call(refuse)).rejects.toThrow()
+    expect([await call((_, context) => context.fence), events]).toEqual([fence, ['not closed']])
+    await expect(call(refuse)).rejects.toThrow()
+    await test.advance(8000)
+    expect(test.nodes[0].explain().faults).toMatchObject([{ why: expect.stringContaining('stopping') }])
+    expect(await read()).toEqual({ n: 0 })
+  })
+
   it('does not report a slow handler as unsaved', async () => {
     const { call, test, events, warnings } = await app({ state: { n: 0 }, intervalMs: 1000 }, kind)
     await call(async (state, { save }) => {
@@ -72,6 +89,19 @@ describe.each(KINDS)('a typed state (%s)', (kind) => {
     await deploy()
     expect(await read()).toEqual({ stops: 1 })
   })
+})
+
+it('only the next run waits for the run of an undone instance', async () => {
+  const ends: (() => void)[] = []
+  const run = () => new Promise<void>((resolve) => ends.push(resolve))
+  const { call, read, test } = await app({ state: { n: 0 }, run, stop() {} }, 'singleton')
+  for (let count = 0; count < 3; count++) await expect(call(refuse)).rejects.toThrow(/declined/)
+  expect(await read()).toEqual({ n: 0 })
+  await test.advance(8000)
+  expect([ends.length, test.nodes[0].explain().faults]).toMatchObject([1, [{ count: 1 }]])
+  ends[0]!()
+  await test.advanceUntil(() => ends.length === 2)
+  ends[1]!()
 })
 
 it('a failed save takes back a deletion and an alarm', async () => {
