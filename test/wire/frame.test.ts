@@ -153,7 +153,7 @@ describe('frame', () => {
 
   it('knows its kinds', () => {
     const known = Array.from({ length: 256 }, (_, kind) => kind).filter(isFrameKind)
-    expect(known).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10])
+    expect(known).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12])
   })
 })
 

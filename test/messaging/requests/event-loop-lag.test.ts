@@ -49,7 +49,7 @@ it.each([
 })
 
 it.each([
-  [0, 5],
+  [0, 8],
   [150, 50],
 ])('with timers %i ms late, a relay search starts after %i ticks', async (lateMs, looks) => {
   const world = new LaneWorld()

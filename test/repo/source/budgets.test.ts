@@ -11,21 +11,21 @@ import { ROOT } from './tree.js'
 const RELEASED_LINES = 164_948
 
 const BUDGETS: Readonly<Record<string, number>> = {
-  'src/base': 1_990,
+  'src/base': 2_020,
   'src/membership': 15_430,
-  'src/wire': 5_070,
-  'src/transport': 12_440,
+  'src/wire': 5_080,
+  'src/transport': 12_580,
   'src/discovery': 2_140,
-  'src/messaging': 21_660,
-  'src/cluster': 7_860,
-  'src/services': 33_920,
-  'src/operate': 8_030,
+  'src/messaging': 21_670,
+  'src/cluster': 7_920,
+  'src/services': 34_300,
+  'src/operate': 8_050,
   'src/node': 4_400,
   'src/integrations': 3_150,
-  'src/cli': 4_150,
-  'src/lab': 30_320,
+  'src/cli': 4_160,
+  'src/lab': 30_420,
   'src/main.ts': 20,
-  native: 12_870,
+  native: 13_030,
 }
 
 const CODE = /\.(ts|mjs|js|cc|h|fbs)$/

@@ -90,7 +90,7 @@ const LATER_FRAMES: [string, BadInputReason, () => Uint8Array][] = [
   ],
   ['a length below a header', 'frameTooShort', () => Uint8Array.of(3, 0, 0, 0)],
   ['a wrong CRC', 'badCrc', () => changed(encodeWatch(50), (bytes) => flip(bytes, 21))],
-  ['an unknown kind', 'unknownKind', () => ofKind(11)],
+  ['an unknown kind', 'unknownKind', () => ofKind(13)],
   ['kind 0', 'unknownKind', () => ofKind(0)],
   ['another hello', 'unexpectedFrame', hello],
   ['ready', 'unexpectedFrame', () => ofKind(FrameKind.ready)],
