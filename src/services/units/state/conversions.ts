@@ -146,8 +146,13 @@ function* isErased(conversion: Conversion, { path, before, after, changes }: Par
   if (path.length === 0 && !known.loadsInvalidState) return false
   if (!(yield* loadsAs(loaded, INVALID_PART))) return false
   const earlier = partAt(previous, path)
-  // Safety: a fallback that equals the earlier value looks like a part that is never read. Only a codec may have those.
-  if (yield* loadsAs(loaded, earlier)) return !conversion.isCodec
+  // A fallback that equals the earlier value loads like a part that is always reset. But a schema resets without
+  // reading. A codec gets a copy, so its reads cannot be seen.
+  if (yield* loadsAs(loaded, earlier)) {
+    const read = new Set<unknown>()
+    yield loadWith(new Proxy(before as object, { get: (of, key) => read.add(key) && Reflect.get(of, key) }))
+    return read.size > 0 && !conversion.isCodec
+  }
   // A filter that has removed the last item would keep the earlier items beside it.
   if (isEmptied && Array.isArray(earlier))
     return !(yield* loadsAs(yield loadWith(earlier), [...before, ...earlier]))

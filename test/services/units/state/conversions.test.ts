@@ -31,7 +31,6 @@ const ERASED: Row[] = [
   ['an object that was invalid before', zod(pair.catch({ a: 1, b: 1 })), { a: 6, b: 0 }, { a: 5, b: 0 }],
   ['a varying fallback', zod(pair.catch(() => ({ a: ++serial, b: 1 }))), { a: 5, b: 0 }, { a: 5, b: 2 }],
   ['a hand-written fallback', zod(z.any().transform((all) => (all[0] > 0 ? all : []))), [0], []],
-  ['a list that the schema ignores', zod(z.preprocess(() => [], numbers)), [1, 2], [1]],
   ['a list', zod(z.array(count).catch([])), [1, 0], [1]],
   ['the first item of a list', zod(z.array(count).catch([])), [0], []],
   ['an object', zod(pair.catch({ a: 1, b: 1 })), { a: 5, b: 0 }, { a: 5, b: 2 }],
@@ -108,6 +107,7 @@ const NORMALIZED: Row[] = [
   ],
   ['a floating-point error', zod(numbers.transform(shares)), Array(6).fill(1)],
   ['a field that is reset', codec(z.any().transform(() => false)), true],
+  ['a list that the schema ignores', zod(z.preprocess(() => [], numbers)), [1, 2], [1]],
   ['a list that is reset', zod(numbers.transform(() => [])), [1, 2], [1]],
   ['a list that a codec resets', codec(z.any().transform(() => [])), [1], []],
   [
