@@ -41,19 +41,23 @@ export function witnessedAtMs(
 }
 
 /**
- * W5: this leaver is in a list that may need it for a quorum. One of the members that seem to stay may have failed
- * just now, and its work moves soon only if the others can report it.
+ * W5: this leaver is in a list that may need it for a quorum. Unless a failure is known, one of the members that
+ * seem to stay may have failed just now. Its work moves soon only if the others can report it.
  */
-export function isNeededWitness(rule: QuorumRule, { witnesses = [] }: AuthorityRecord, view: View): boolean {
+export function isNeededWitness(
+  rule: QuorumRule,
+  { witnesses = [], revocations }: AuthorityRecord,
+  view: View,
+): boolean {
   const stays = ({ uid }: Voter) => {
     const member = memberByUid(view.members, uid)
     return member?.status === 'up' && member.reachability !== 'unreachable'
   }
   return witnesses.some((list) => {
     const staying = list.members.filter(stays).map(({ id }) => id)
-    const isSpare = (failed: string) => areQuorum(rule, list, new Set(staying.filter((id) => id !== failed)))
-    const hasReserve = staying.length > 0 && staying.every(isSpare)
-    return !hasReserve && list.members.some(({ uid }) => uid === view.self.uid)
+    const survive = (failed?: string) => areQuorum(rule, list, new Set(staying.filter((id) => id !== failed)))
+    const areEnough = survive() && (revocations !== undefined || staying.every(survive))
+    return !areEnough && list.members.some(({ uid }) => uid === view.self.uid)
   })
 }
 
