@@ -18,7 +18,7 @@ const BUDGETS: Readonly<Record<string, number>> = {
   'src/discovery': 2_140,
   'src/messaging': 21_670,
   'src/cluster': 7_920,
-  'src/services': 34_300,
+  'src/services': 34_310,
   'src/operate': 8_050,
   'src/node': 4_400,
   'src/integrations': 3_150,

@@ -9,6 +9,7 @@ import { WitnessLinks } from '../../../cluster/lifecycle/witness-links.js'
 import { RUNTIME_LIMITS } from '../../../cluster/limits.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { formationFacts } from '../../../membership/founding/formation-facts.js'
+import { memoized } from '../../../membership/model/memoized.js'
 import { TopicTable } from '../../../messaging/dispatch/topics.js'
 import { DISTANCE, type Reach } from '../../../messaging/peers/local-reachability.js'
 import { ShutdownSequence } from '../../../messaging/shutdown/shutdown-sequence.js'
@@ -149,7 +150,10 @@ export class SimProcess {
 
   private runtimeOf(member: SimulatedMember): ServiceRuntime {
     const { sim, random } = this.all
-    const witnessLinks = WitnessLinks.of(member.node.transport, member.node.links, member.clock)
+    // Each incarnation of the process has its own transport.
+    const witnessLinksOf = memoized((node: SimNode) =>
+      WitnessLinks.of(node.transport, node.links, member.clock),
+    )
     return {
       cluster: member,
       reach: DIRECT,
@@ -167,7 +171,7 @@ export class SimProcess {
       sendAtExit: (topic, bytes) => {
         for (const to of member.state.members) if (to.uid !== member.node.uid) member.send(to, topic, bytes)
       },
-      witnessLinks: () => witnessLinks,
+      witnessLinks: () => witnessLinksOf(member.node),
       reportedDate: () => member.node.machine.reportedDate(),
       dateMs: () => this.all.fleet.dateOf(member.node),
       flow: new TopicTable().flow,
