@@ -133,12 +133,12 @@ export const UNIT_BUGS: readonly Bug[] = [
   },
   {
     rule: 'leasesAreRenewed',
-    title: 'grants are lost for 10 s on a healthy network',
+    title: 'grants are lost for 35 s on a healthy network',
     plant: () =>
       mapAuthorityInputs((input, nowMs) => {
         const isGrant = input.type === 'message' && input.message.type === 'grant'
-        return isGrant && nowMs > 10_000 && nowMs < 20_000 ? [] : [input]
+        return isGrant && nowMs > 10_000 && nowMs < 45_000 ? [] : [input]
       }),
-    plan: { settings, faultsMs: 25_000 },
+    plan: { settings, faultsMs: 50_000 },
   },
 ]
