@@ -40,18 +40,18 @@ export class LazyServices {
   }
 
   unit(name: string): Unit {
-    return this.#messages.unit(name)
+    return this.messages.unit(name)
   }
 
   shard(name: string): (id: string) => Unit {
-    return this.#messages.shard(name)
+    return this.messages.shard(name)
   }
 
   refuseUnitCalls(why: string): void {
     this.#units?.refuseWaiting(why)
   }
 
-  get #messages(): UnitMessages {
+  get messages(): UnitMessages {
     this.#units ??= new UnitMessages(this.#runtime, this.#directory, this.hindrance, this.onExpired)
     return this.#units
   }

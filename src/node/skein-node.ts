@@ -303,6 +303,7 @@ export class SkeinNode extends MemberNode implements Cluster {
       () => this.#services.hindrance,
       (unit) => this.#waits.callExpired(unit),
     )
+    units.connect(() => this.#lazyServices.messages)
     this.#services.coordination.onRefusal = (why) => this.#lazyServices.refuseUnitCalls(why)
     this.#shortages = gauges && this.#watchShortages(gauges)
     this.#allClosed = this.#closeAll()

@@ -20,6 +20,8 @@ export interface TurnMessage {
 export interface TurnRequest<T> {
   /** If it is defined, the changes so far are saved, and the held messages to this recipient leave first. */
   readonly to?: unknown
+  /** Defined for a request to a unit. */
+  readonly addressee?: { readonly unit: string; readonly entity?: string | undefined } | undefined
   readonly topic: string
   /** The signal that the handler has passed. */
   readonly signal?: AbortSignal | undefined

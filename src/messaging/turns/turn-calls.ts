@@ -14,13 +14,14 @@ import { resolveCall } from '../requests/parent.js'
 import { HeldStream } from '../streams/held-stream.js'
 import type { OpenOptions } from '../streams/stream.js'
 import type { MessageStream } from '../types.js'
-import { type RunningTurn, requestingTurn } from './running-turn.js'
+import { type RunningTurn, requestingTurn, type TurnRequest } from './running-turn.js'
 
 type Topic = string | AnyMessageType
 
 /** The method that repeats a call. For `to`, see `TurnMessage` and `TurnRequest`. */
 export interface Callee<Result> {
   readonly to?: unknown
+  readonly addressee?: TurnRequest<Result>['addressee']
   call(topic: Topic, payload: Payload, options: CallOptions | undefined): Result
 }
 
@@ -47,7 +48,7 @@ export function holdSend(
 
 export function holdRequest<T>(
   turn: RunningTurn,
-  { to, call }: Callee<Promise<T>>,
+  { to, addressee, call }: Callee<Promise<T>>,
   defaultMs: number,
   given: Topic,
   value: unknown,
@@ -58,6 +59,7 @@ export function holdRequest<T>(
     const own = keptOptions(options)
     return turn.request({
       to,
+      addressee,
       topic: name,
       signal: options?.signal,
       limits() {

@@ -163,6 +163,7 @@ export class Services {
         hasSnapshotAt: this.#replicated?.hasSnapshotAt,
         coordination: this.coordination,
         date: resources.date,
+        messageBytesMax: resources.messageBytesMax,
       },
       identity,
     )

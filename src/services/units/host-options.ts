@@ -43,6 +43,8 @@ export interface HostOptions<State> {
   readonly autoSave?: boolean | undefined
   /** The interval between automatic snapshots, in milliseconds. Default: 10,000. */
   readonly intervalMs?: number | undefined
+  /** How long a request's `idempotencyKey` and its response are kept, in milliseconds. Default: 86,400,000. */
+  readonly idempotencyWindowMs?: number | undefined
   /** Runs the unit here only while its regular node is down, not merely unreachable. Default: false. */
   readonly standBy?: boolean | StandByOptions | undefined
 }

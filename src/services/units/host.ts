@@ -3,11 +3,14 @@
 import { optionsObject } from '../../base/options/argument.js'
 import { callable, flag, integer } from '../../base/options/checks.js'
 import { refuseGenerator } from '../../base/options/generator.js'
-import { refuseUnknownKeys } from '../../base/options/invalid-option.js'
+import { InvalidOptionError, refuseUnknownKeys } from '../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../base/options/reader.js'
 import { noteHandler } from '../../messaging/turns/running-turn.js'
 import type { StandBy } from './allocation/offer.js'
 import { wrapHandler } from './delivery/in-place.js'
+import { namesIn } from './exactly-once/entries.js'
+import { ONCE_LIMITS } from './exactly-once/limits.js'
+import { SingleTable } from './exactly-once/single-table.js'
 import type { HostOptions, StandByOptions } from './host-options.js'
 import { UNIT_LIMITS } from './limits.js'
 import { type Save, withReceipt } from './save.js'
@@ -43,10 +46,12 @@ const KEYS = namesOf<HostOptions<unknown>>({
   intervalMs: true,
   abandonAfterMs: true,
   standBy: true,
+  idempotencyWindowMs: true,
 })
 const isFunction = callable()
 const interval = integer(10, 86_400_000)
 const delayCheck = integer(0, 86_400_000)
+const windowCheck = integer(1, ONCE_LIMITS.keyWindowMsMax)
 
 export function host<State>(units: UnitService, name: string, options: HostOptions<State>): HostedUnit {
   options = optionsObject(options, ['state', 'run', 'create'])
@@ -58,7 +63,7 @@ export function host<State>(units: UnitService, name: string, options: HostOptio
   refuseGenerator(options.handle, 'handle')
   noteHandler(options.handle)
   const autoSave = flag(options.autoSave ?? true, 'autoSave')
-  const start = autoSave ? savingStartOf(units, options) : startOf(options)
+  const start = autoSave ? savingStartOf(units, options) : startOf(units, options)
   return offerPersisted(units, name, 'home', options, start, autoSave)
 }
 
@@ -67,7 +72,7 @@ export function offerPersisted(
   units: UnitService,
   name: string,
   placement: 'home' | 'oldest',
-  options: Pick<HostOptions<unknown>, 'standBy' | 'intervalMs' | 'abandonAfterMs'>,
+  options: Pick<HostOptions<unknown>, 'standBy' | 'intervalMs' | 'abandonAfterMs' | 'idempotencyWindowMs'>,
   start: UnitProgram['start'],
   savesBeforeResponse = false,
   stateType?: UnitProgram['stateType'],
@@ -82,6 +87,7 @@ export function offerPersisted(
       stateType,
       intervalMs,
       abandonAfterMs: abandonTimeOf(options),
+      keyWindowMs: keyWindowOf(options),
       start,
     },
   )
@@ -108,6 +114,14 @@ export function abandonTimeOf({ abandonAfterMs }: { readonly abandonAfterMs?: nu
   return abandonAfterMs === undefined ? undefined : interval(abandonAfterMs, 'abandonAfterMs')
 }
 
+export function keyWindowOf({
+  idempotencyWindowMs: ms,
+}: {
+  readonly idempotencyWindowMs?: number | undefined
+}) {
+  return ms === undefined ? undefined : windowCheck(ms, 'idempotencyWindowMs')
+}
+
 function savingStartOf<State>(units: UnitService, options: HostOptions<State>): UnitProgram['start'] {
   const definition: UnitDefinition<State> = {
     hooks: options,
@@ -118,12 +132,21 @@ function savingStartOf<State>(units: UnitService, options: HostOptions<State>): 
       return new SnapshotState(value, options, slot)
     },
   }
-  return (context, stored, saveState, mailbox) =>
-    new PersistedUnit(definition, units, context, stored, saveState!, mailbox).start()
+  return async (context, stored, saveState, mailbox) => {
+    const table = await SingleTable.load(stored, units.clock)
+    return new PersistedUnit(definition, units, context, table, saveState!, mailbox).start()
+  }
 }
 
-function startOf<State>(options: HostOptions<State>): UnitProgram['start'] {
-  return async (context, snapshot) => {
+function startOf<State>(units: UnitService, options: HostOptions<State>): UnitProgram['start'] {
+  return async (context, stored) => {
+    const { record: snapshot, own } = await SingleTable.load(stored, units.clock)
+    if ([...own].some(({ id }) => namesIn(id, 'outgoing')))
+      throw new InvalidOptionError(
+        'autoSave',
+        false,
+        `true, until ${context.name} has sent its stored messages`,
+      )
     const state =
       snapshot === undefined ? await options.create(context) : await options.restore(snapshot, context)
     const { handle, stop } = options

@@ -9,6 +9,7 @@ import { DIRECTORY_LIMITS } from '../directory/limits.js'
 import { firstFence, lastFence, restartFence } from './allocation/fencing-token.js'
 import { type Offer, unitsOf } from './allocation/offer.js'
 import { fenceIn, ownerOf, UNIT_PREFIX, type UnitOwner } from './delivery/locate.js'
+import { splitStamp } from './delivery/stamp.js'
 import { addressOf } from './unit-names.js'
 
 export class OwnerRecords {
@@ -39,7 +40,13 @@ export class OwnerRecords {
     return firstFence(assigned, Math.max(last, fenceIn(this.directory.get(UNIT_PREFIX + unit))))
   }
 
-  started(unit: string, { nodeId, uid }: UnitOwner, fence: number, isStarting?: boolean): void {
+  started(
+    unit: string,
+    { nodeId, uid }: UnitOwner,
+    fence: number,
+    receipts: boolean,
+    isStarting?: boolean,
+  ): void {
     this.#fences.set(unit, fence)
     const tenure = this.#records.has(unit) ? this.#tenures.get(unit)! : this.#beginTenure(unit)
     // A successor may count up from this record, so publish the highest token that this owner can reach.
@@ -48,6 +55,7 @@ export class OwnerRecords {
       uid,
       fence: lastFence(fence),
       tenure,
+      receipts,
       ...(isStarting && { isStarting }),
     })
     this.#publish(unit)
@@ -58,7 +66,7 @@ export class OwnerRecords {
    * moved away and back, when the sender has resent it and made later calls.
    */
   unitAt(address: string): string {
-    return this.#byAddress.get(address) ?? address
+    return this.#byAddress.get(address) ?? this.#byAddress.get(splitStamp(address)?.address ?? '') ?? address
   }
 
   stopped(unit: string): void {

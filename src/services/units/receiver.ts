@@ -19,6 +19,7 @@ import type { WorkPermit } from '../coordination/permit.js'
 import { typeLabel, unitLabel } from './delivery/call-labels.js'
 import { stopsToo } from './delivery/locate.js'
 import { encodeName, splitName, UNIT_TOPIC } from './delivery/protocol.js'
+import { splitStamp } from './delivery/stamp.js'
 import type { UnitSupervisor } from './lifecycle/supervisor.js'
 import { topicOf } from './unit-names.js'
 
@@ -84,6 +85,7 @@ function receive(
   const supervisor = message && ports.supervisorAt(message.name)
   if (message === undefined || supervisor === undefined) throw new RequestDeclined()
   const { name } = supervisor
+  const stamp = splitStamp(message.name)?.stamp
   const { length } = message.rest
   let result: NowOrLater<Payload | undefined>
   let extendsDrain = false
@@ -105,7 +107,10 @@ function receive(
   const incarnation = ports.incarnation()
   // Speed: a synchronous handler allocates no continuations.
   try {
-    result = supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace)
+    result =
+      stamp === undefined
+        ? supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace)
+        : supervisor.handleStamped(stamp, message.rest, refuseLate, context.headers, mayUseInPlace)
   } catch (error) {
     return releaseError(ports, supervisor, incarnation, error)
   }
@@ -119,16 +124,25 @@ function receive(
 
 /**
  * Passes a due alarm to its entity, as an empty message. Throws or rejects with `RequestDeclined` if the alarm
- * must be sent again, by this owner or the next.
+ * must be sent again, by this owner or the next. An earlier owner may have begun one that `isOverdue`.
  */
-export function receiveAlarm(permit: WorkPermit, shard: UnitSupervisor | undefined, id: string): unknown {
+export function receiveAlarm(
+  permit: WorkPermit,
+  shard: UnitSupervisor | undefined,
+  id: string,
+  isOverdue: boolean,
+): unknown {
   if (shard === undefined) throw new RequestDeclined()
   // An alarm needs the permit before it runs, because it has no response. No handoff waits for its start.
   const refuseLate = () => {
     if (shard.drain.isOn || !permit.isValid) throw new RequestDeclined()
   }
   refuseLate.isAlarm = true
-  return shard.handle(Buffer.from(encodeName(id)), refuseLate)
+  const fire = () => shard.handle(Buffer.from(encodeName(id)), refuseLate)
+  const guard = isOverdue ? shard.turns?.table?.guard : undefined
+  if (guard === undefined) return fire()
+  refuseLate()
+  return guard.run(id, fire)
 }
 
 function release<T>(

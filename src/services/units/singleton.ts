@@ -13,7 +13,7 @@ import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.j
 import type { UnitService } from './unit-service.js'
 
 /** What a singleton factory may return. Declare the singleton with a `state` to persist one. */
-export interface Singleton extends Omit<RunningUnit, 'snapshot' | 'handle'> {
+export interface Singleton extends Omit<RunningUnit, 'snapshot' | 'handle' | 'storage'> {
   readonly handle?: ((bytes: Uint8Array) => UnitAnswer | Promise<UnitAnswer>) | undefined
 }
 

@@ -5,6 +5,7 @@ import type { Payload } from '../../messaging/bytes.js'
 import type { MessageHeaders } from '../../messaging/headers.js'
 import type { MessageContext } from '../../messaging/types.js'
 import type { Mailbox } from './delivery/mailbox.js'
+import type { UnitStorage } from './exactly-once/message-table.js'
 import type { SaveKind, UnitState } from './lifecycle/state-writer.js'
 import type { Save } from './save.js'
 import type { DrainingShard } from './sharding/handoff-drain.js'
@@ -65,6 +66,8 @@ export interface RefuseLate {
 export interface RunningUnit {
   /** If true, messages are not serialized, and `handle` gets borrowed bytes and the headers. */
   readonly isConcurrent?: boolean
+  /** Where it stores messages, receipts and keys. */
+  readonly storage?: UnitStorage | undefined
   /** A persisted unit starts the `turn` itself. Any other gets only the bytes. */
   readonly handle?:
     | ((
@@ -104,6 +107,8 @@ export interface UnitProgram {
   /** The typed state of a singleton or job. */
   readonly stateType?: StateType | undefined
   readonly intervalMs: number
+  /** The option `idempotencyWindowMs`. */
+  readonly keyWindowMs?: number | undefined
   /** True if `start` may be the work itself, and return only when the unit stops. */
   readonly mayRunInStart?: boolean
   /** How long it may take to start, and to stop. Undefined: it is waited for until the node shuts down. */

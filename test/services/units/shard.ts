@@ -46,7 +46,7 @@ export function shard(
     snapshots: 'asDeclared',
     failed: (id, error) => void failures.push(`${id}: ${(error as Error).message}`),
   })
-  const turns = new TurnHost(context, { clock, publish() {} }, new Drain(clock))
+  const turns = new TurnHost(context, { clock, publish() {}, dateMs: () => 0 }, new Drain(clock))
   const ask = async (id: string, refuseLate?: () => void) =>
     entities.handle(Buffer.concat([entityHead(id), Uint8Array.of(1)]), new Turn(turns), refuseLate)
   const add = async (id: string) => ((await ask(id)) as Uint8Array | undefined)?.[0]

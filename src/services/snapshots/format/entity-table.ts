@@ -9,6 +9,13 @@ import { SNAPSHOT_LIMITS } from '../limits.js'
 const NO_STATE = 0xffff_ffff
 const HEAD_BYTES = 6
 
+/** Begins the id of an entry that is skein's own, such as a receipt. No entity's id has a control character. */
+export const OWN_ID_START = '\x01'
+
+export function isOwn(id: string): boolean {
+  return id[0] === OWN_ID_START
+}
+
 export interface Entry {
   readonly id: string
   readonly state: Uint8Array | undefined

@@ -2,6 +2,8 @@
 export const DELIVERY_LIMITS = {
   /** The name of a recipient. A frame has one byte for its length. */
   nameBytesMax: 255,
+  /** An `idempotencyKey`. */
+  keyBytesMax: 256,
   /** The default `timeoutMs` of a message to a unit. It is longer than a failover. */
   unitTimeoutMs: 60_000,
   /** Unanswered messages to one unit, buffered or in flight, and their size. */

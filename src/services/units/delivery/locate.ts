@@ -42,6 +42,12 @@ export function locate(
     : { isAvailable: true, ...at }
 }
 
+/** E16: the owner's mark. It is undefined if the owner knows no stamps. */
+export function keepsReceiptsIn(record: DirectoryRecord | undefined): boolean | undefined {
+  const { receipts } = (record?.value ?? {}) as { receipts?: unknown }
+  return typeof receipts === 'boolean' ? receipts : undefined
+}
+
 export function fenceIn(record: DirectoryRecord | undefined): number {
   const { fence } = (record?.value ?? {}) as { fence?: unknown }
   return Number.isSafeInteger(fence) ? Math.max(0, fence as number) : 0

@@ -8,12 +8,14 @@ import type { Uid } from '../../../base/address.js'
 import { type Linked, LinkedList } from '../../../base/platform/linked-list.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
+import type { RequestDeclined } from '../../../messaging/failures.js'
 import type { MessageHeaders } from '../../../messaging/headers.js'
 import { type Addressee, addressOf, textOfAddressee } from '../unit-names.js'
 import type { HeldLoad } from './buffer-limits.js'
 import type { UnitLocation, UnitMessage } from './message-buffer.js'
 import { encodeName, encodeType, join } from './protocol.js'
 import type { Route } from './route.js'
+import type { Stamp } from './stamp.js'
 
 /** A unit or entity, with the encoded prefix of its messages. */
 export class Recipient implements Addressee {
@@ -70,6 +72,8 @@ export class PendingMessage implements UnitMessage, Linked<PendingMessage> {
   lastError: unknown
   /** True once the message is sent, unless every attempt was declined. */
   maybeHandled = false
+  /** Called for each attempt, with the owner's mark. It may decline the attempt. */
+  stamp: ((keepsReceipts: boolean | undefined) => Stamp | RequestDeclined) | undefined
   previous: PendingMessage | undefined
   next: PendingMessage | undefined
 
@@ -104,13 +108,13 @@ export class PendingMessage implements UnitMessage, Linked<PendingMessage> {
   }
 
   /** The frame, addressed to this tenure of the owner. */
-  frameFor(tenure: number | undefined): Payload {
+  frameFor(tenure: number | undefined, stamp = ''): Payload {
     const { frame, location, unit } = this
-    if (tenure === location.tenure) return frame
+    if (tenure === location.tenure && stamp === '') return frame
     const head = encodeName(addressOf(unit, location.tenure))
     const rest =
       typeof frame === 'string' ? frame.slice(head.length) : frame.subarray(Buffer.byteLength(head))
-    return join(encodeName(addressOf(unit, tenure)), rest)
+    return join(encodeName(addressOf(unit, tenure) + stamp), rest)
   }
 }
 

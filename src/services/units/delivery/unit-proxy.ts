@@ -20,7 +20,7 @@ import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { text } from '../../../base/options/checks.js'
 import { forgetAbort, whenAborted } from '../../../base/options/signals.js'
 import { contextNeutral } from '../../../base/platform/async-context.js'
-import { OneTimer } from '../../../base/time/clock.js'
+import { OneTimer, type ShellClock } from '../../../base/time/clock.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { ClusterState } from '../../../membership/model/model.js'
@@ -28,10 +28,11 @@ import { isBytes, type Payload } from '../../../messaging/bytes.js'
 import { type InternalRequestOptions, IS_ONE_WAY } from '../../../messaging/call-options.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { lossLogger } from '../../../messaging/dead-letter-warnings.js'
-import { about } from '../../../messaging/failures.js'
+import { about, RequestDeclined } from '../../../messaging/failures.js'
 import { stringifyHeaders } from '../../../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../../../messaging/limits.js'
 import type { DeadLetter, Sender } from '../../../messaging/messaging.js'
+import { runningTurn, TURNS } from '../../../messaging/turns/running-turn.js'
 import type { Directory } from '../../directory/directory.js'
 import type { AwaitedKeys } from '../../directory/lookups.js'
 import { type Addressee, pathOf, topicOf } from '../unit-names.js'
@@ -39,11 +40,13 @@ import { measuredType, unitLabel } from './call-labels.js'
 import * as errors from './errors.js'
 import { failureOf } from './failures.js'
 import { DELIVERY_LIMITS } from './limits.js'
-import { locate, ownerOf, UNIT_PREFIX } from './locate.js'
+import { keepsReceiptsIn, locate, ownerOf, UNIT_PREFIX } from './locate.js'
 import { type BufferEffect, type BufferInput, MessageBuffer, type Obstacle } from './message-buffer.js'
 import { DirectMessages, PendingMessage, Recipient } from './pending-message.js'
 import { UNIT_TOPIC, undelivered } from './protocol.js'
 import { Route } from './route.js'
+import { asReceived, stampText, verdictOf } from './stamp.js'
+import { requestWithKey } from './stamped-calls.js'
 import { createUnit, readOptions, type Unit, type UnitRequestOptions, type UnitSendOptions } from './unit.js'
 
 const checkName = text(DELIVERY_LIMITS.nameBytesMax)
@@ -86,6 +89,7 @@ export interface OwnerDirectory extends Pick<Directory, 'get' | 'onChange'> {
 }
 
 export class UnitMessages {
+  readonly clock: ShellClock
   readonly #runtime: ProxyRuntime
   readonly #directory: OwnerDirectory
   readonly #direct = new DirectMessages()
@@ -97,6 +101,8 @@ export class UnitMessages {
   /** One-way messages that are not settled yet. A leaving node waits for them. */
   #unsettledSends = 0
   #onSendsSettled: (() => void) | undefined
+  /** Each ends a `pause`. */
+  readonly #pauses = new Set<() => void>()
   #lastId = 0
   #isClosed = false
 
@@ -108,6 +114,7 @@ export class UnitMessages {
     /** A message has waited for this unit until its deadline. */
     private readonly onExpired?: (unit: string) => void,
   ) {
+    this.clock = runtime.clock
     this.#runtime = runtime
     this.#directory = directory
     this.#timer = new OneTimer(runtime.clock, () => this.#stepBuffer([]))
@@ -135,7 +142,43 @@ export class UnitMessages {
     return (id) => createUnit(new Recipient(unit, id, route), this, this.#runtime.meter)
   }
 
+  recipient({ unit, entity }: Addressee): Recipient {
+    return new Recipient(unit, entity, new Route(unit))
+  }
+
   // ---- new messages
+
+  /** Sends a request whose payload is encoded, and may have a key. */
+  async request(
+    to: Recipient,
+    type: MessageType | undefined,
+    payload: Payload,
+    given?: UnitRequestOptions,
+  ): Promise<Uint8Array> {
+    const options = readOptions(given, type, to, false)
+    const { key } = options
+    if (key !== undefined)
+      return requestWithKey(this, { to, type, payload, key, maybeHandled: false }, options)
+    return new Promise((resolve, reject) =>
+      this.submit(new PendingMessage(to, type, resolve, reject, false), payload, given),
+    )
+  }
+
+  /** Waits between two attempts, but no longer than until the signal aborts or the node closes. */
+  pause(ms: number, signal?: AbortSignal): Promise<void> {
+    return new Promise((resolve) => {
+      if (this.#isClosed || signal?.aborted) return resolve()
+      const end = () => {
+        timer.cancel()
+        forgetAbort(signal, end)
+        this.#pauses.delete(end)
+        resolve()
+      }
+      const timer = this.clock.schedule(ms, end)
+      whenAborted(signal, end)
+      this.#pauses.add(end)
+    })
+  }
 
   /** Sends or buffers a message, or throws. Its `resolve` or `reject` gets the outcome. */
   submit(message: PendingMessage, payload: unknown, given?: UnitRequestOptions): void {
@@ -144,7 +187,10 @@ export class UnitMessages {
       const { clock, cluster } = this.#runtime
       const location = to.route.locate(this.#directory, cluster.state)
       const frame = to.frameOf(type, payload)
-      const options = readOptions(given, type, to, isOneWay)
+      let options = readOptions(given, type, to, isOneWay)
+      // A request names the turns that wait for it.
+      const chain = isOneWay || TURNS.count === 0 ? undefined : runningTurn()?.chainHeader()
+      if (chain !== undefined) options = { ...options, headers: { ...options.headers, ...chain } }
       const { timeoutMs, signal, headers } = options
       const headersJson = headers && stringifyHeaders(headers)
       if (this.#isClosed) throw errors.closed(to, false)
@@ -211,23 +257,31 @@ export class UnitMessages {
    */
   #transmit(message: PendingMessage, uid: Uid, tenure: number | undefined, timeoutMs: number): void {
     const { attempt, headers, signal, maybeHandled, isOneWay } = message
-    const frame = message.frameFor(tenure)
+    const stamp = message.stamp?.(keepsReceiptsIn(this.#directory.get(UNIT_PREFIX + message.unit)))
     message.sentTo = uid
     message.maybeHandled = true
-    this.#runtime.cluster
-      .request({ uid }, UNIT_TOPIC, frame, { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay })
-      .then(
-        (response) => {
-          // The outcome of an abandoned attempt is ignored.
-          if (attempt !== message.attempt) return
-          const state = this.#remove(message)
-          if (state !== 'settled') message.resolve(response)
-          if (state === 'buffered') this.#stepBuffer([{ type: 'answered', id: message.id }])
-        },
-        (error) => {
-          if (attempt === message.attempt) this.#onAttemptFailed(message, error, maybeHandled)
-        },
-      )
+    const options = { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay }
+    const answered =
+      stamp instanceof RequestDeclined
+        ? Promise.reject(asReceived(stamp))
+        : this.#runtime.cluster.request(
+            { uid },
+            UNIT_TOPIC,
+            message.frameFor(tenure, stamp && stampText(stamp)),
+            options,
+          )
+    answered.then(
+      (response) => {
+        // The outcome of an abandoned attempt is ignored.
+        if (attempt !== message.attempt) return
+        const state = this.#remove(message)
+        if (state !== 'settled') message.resolve(response)
+        if (state === 'buffered') this.#stepBuffer([{ type: 'answered', id: message.id }])
+      },
+      (error) => {
+        if (attempt === message.attempt) this.#onAttemptFailed(message, error, maybeHandled)
+      },
+    )
   }
 
   /**
@@ -236,7 +290,7 @@ export class UnitMessages {
    */
   #onAttemptFailed(message: PendingMessage, error: unknown, wasMaybeHandled: boolean): void {
     const { id } = message
-    const type = errors.outcomeOf(error)
+    const type = message.stamp !== undefined && verdictOf(error) ? 'answered' : errors.outcomeOf(error)
     message.lastError = error
     if (type === 'answered') {
       message.maybeHandled = wasMaybeHandled || errors.isMaybeHandled(error)
@@ -353,7 +407,7 @@ export class UnitMessages {
     if (this.#remove(message) === 'settled') return
     const { to, type, maybeHandled } = message
     const error = about(cause, this.#peerOf(message), type?.topic ?? topicOf(to), maybeHandled)
-    const label = message.isOneWay ? undefined : measuredType(to, type?.topic)
+    const label = message.isOneWay || verdictOf(error) ? undefined : measuredType(to, type?.topic)
     if (label !== undefined) this.#runtime.meter?.noteFailure('out', label, error, unitLabel(to.unit))
     message.reject(error, maybeHandled)
   }
@@ -371,6 +425,11 @@ export class UnitMessages {
     if (message.onAbort !== undefined) forgetAbort(message.signal, message.onAbort)
     if (this.#direct.delete(message)) return 'direct'
     return this.#buffered.delete(message.id) ? 'buffered' : 'settled'
+  }
+
+  /** Reports a stored message that has failed when nobody waited for it. */
+  reportLoss(to: Addressee, bytes: number, error: unknown): void {
+    this.#reportDeadLetter(to, bytes, error, isSkeinError(error) && error.maybeHandled === true)
   }
 
   /** A closed node publishes no events, so it logs the loss instead. The owner reports a handler that throws. */
@@ -399,6 +458,7 @@ export class UnitMessages {
   #close(): void {
     this.#isClosed = true
     this.#timer.arm(undefined)
+    for (const end of this.#pauses) end()
     this.#adoptDirect()
     for (const message of [...this.#buffered.values()])
       this.#fail(message, errors.closed(message.to, message.maybeHandled))

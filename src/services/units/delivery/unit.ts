@@ -3,9 +3,9 @@
  * and a running turn, and encodes its value. `unit-proxy.ts` then delivers it.
  */
 
-import { flag } from '../../../base/options/checks.js'
+import { flag, text } from '../../../base/options/checks.js'
 import { namesOf, Reader } from '../../../base/options/reader.js'
-import type { Payload } from '../../../messaging/bytes.js'
+import { bytesFor, type Payload } from '../../../messaging/bytes.js'
 import { type CallOptions, checkCallValues } from '../../../messaging/call-options.js'
 import {
   type AnyMessageType,
@@ -16,20 +16,29 @@ import {
   typeOf,
 } from '../../../messaging/codecs/message-type.js'
 import { payloadOf } from '../../../messaging/codecs/shape.js'
+import { about } from '../../../messaging/failures.js'
 import { checkHeaders, type MessageHeaders } from '../../../messaging/headers.js'
 import type { ParentContext } from '../../../messaging/messaging.js'
 import type { CallMeter } from '../../../messaging/metering/call-meter.js'
 import { CALL_TRACERS } from '../../../messaging/metering/outgoing-call.js'
 import { resolveCall } from '../../../messaging/requests/parent.js'
-import { holdingTurn, requestingTurn, runningTurn, TURNS } from '../../../messaging/turns/running-turn.js'
+import {
+  holdingTurn,
+  type RunningTurn,
+  requestingTurn,
+  TURNS,
+} from '../../../messaging/turns/running-turn.js'
 import { type Callee, holdRequest, holdSend } from '../../../messaging/turns/turn-calls.js'
+import { SHARD_SIGN } from '../allocation/offer.js'
+import type { Turn } from '../turns/turn.js'
 import { type Addressee, topicOf } from '../unit-names.js'
 import { measuredType, unitLabel } from './call-labels.js'
 import { DELIVERY_LIMITS } from './limits.js'
 import { PendingMessage, type Recipient } from './pending-message.js'
 
 export interface UnitSendOptions {
-  /** The time until the response, including buffering, in milliseconds. Default: 60,000. */
+  /** The time until the response, including buffering, in milliseconds. Default: 60,000. A handler's `send` has none,
+   * unless you set it, and is then not stored. */
   readonly timeoutMs?: number | undefined
   /** Allows a resend after a failure in which the message may have been handled. Default: false. */
   readonly idempotent?: boolean | undefined
@@ -42,6 +51,11 @@ export interface UnitRequestOptions extends UnitSendOptions {
   readonly signal?: AbortSignal | undefined
   /** The context of the handler that makes this request. The request inherits its deadline and its cancellation. */
   readonly parent?: ParentContext | undefined
+  /**
+   * Makes the request take effect once, however often any caller repeats it with this key. A repeat gets the first
+   * response. skein resends the request after a failover. At most 256 bytes. The recipient must save each message.
+   */
+  readonly idempotencyKey?: string | undefined
 }
 
 /**
@@ -78,7 +92,8 @@ export interface Unit {
   send(type: Sendable<void>): void
   /**
    * Sends a one-way message. A `deadLetter` event reports a failed delivery. Throws `ERR_SKEIN_OUTBOX_FULL`
-   * or `_CLOSED` if the message is not accepted.
+   * or `_CLOSED` if the message is not accepted. From the handler of a unit with a state, to another such unit, the
+   * message is saved with that state, and takes effect exactly once.
    */
   send(bytes: Payload, options?: UnitSendOptions): void
 }
@@ -87,6 +102,12 @@ export interface Unit {
 interface Delivery {
   submit(message: PendingMessage, payload: unknown, options?: UnitRequestOptions): void
   send(to: Recipient, type: MessageType | undefined, payload: unknown, options?: UnitSendOptions): void
+  request(
+    to: Recipient,
+    type: MessageType | undefined,
+    payload: Payload,
+    options?: UnitRequestOptions,
+  ): Promise<Uint8Array>
 }
 
 export function createUnit(to: Recipient, delivery: Delivery, meter: CallMeter | undefined): Unit {
@@ -104,7 +125,9 @@ export function createUnit(to: Recipient, delivery: Delivery, meter: CallMeter |
     const turn = TURNS.count > 0 ? holdingTurn() : undefined
     if (turn !== undefined) {
       const call = callOf(to, first, second, options)
-      readOptions(call[2], undefined, to, true)
+      const read = readOptions(call[2], undefined, to, true)
+      const messages = call[2]?.timeoutMs === undefined ? storedMessages(turn, delivery, to) : undefined
+      if (messages !== undefined) return messages.send(to, ...encoded(call), read)
       return holdSend(turn, calleeOf(to, send), () => {}, ...call)
     }
     if (!isType(first)) return delivery.send(to, undefined, first, second as UnitSendOptions | undefined)
@@ -123,12 +146,22 @@ function unmeasured(
   options?: UnitRequestOptions,
 ): Promise<unknown> {
   const turn = TURNS.count > 0 ? requestingTurn() : undefined
-  if (turn !== undefined) {
+  const messages = turn && storedMessages(turn, delivery, to)
+  if (turn !== undefined && messages === undefined) {
     const callee = calleeOf(to, unmeasured.bind(null, delivery, to))
     return holdRequest(turn, callee, DELIVERY_LIMITS.unitTimeoutMs, ...callOf(to, given, value, options))
   }
+  const isTyped = isType(given)
+  const key = ((isTyped ? options : value) as UnitRequestOptions | undefined)?.idempotencyKey
+  if (messages !== undefined || key !== undefined) {
+    const response = stamped(delivery, to, callOf(to, given, value, options), messages).finally(() => {
+      // The handler may have thrown before it could await the response.
+      if (turn?.isUndone) response.catch(() => {})
+    })
+    return response
+  }
   return new Promise((resolve, reject) => {
-    if (!isType(given)) {
+    if (!isTyped) {
       const pending = new PendingMessage(to, undefined, resolve, reject, false)
       return delivery.submit(pending, given, value as UnitRequestOptions | undefined)
     }
@@ -146,6 +179,42 @@ function unmeasured(
       options,
     )
   })
+}
+
+/** A request that is stored, or has a key. */
+async function stamped(
+  delivery: Delivery,
+  to: Recipient,
+  call: Call,
+  messages: Turn['messages'],
+): Promise<unknown> {
+  const [type, payload] = encoded(call)
+  const [, , given] = call
+  const response = await (messages?.request(
+    to,
+    type,
+    payload,
+    readOptions(given, type, to, false),
+    given?.signal,
+  ) ?? delivery.request(to, type, payload, given))
+  return type === undefined ? response : readAnswer(type, response)
+}
+
+/** A query to a shard changes nothing. The turn may belong to another copy of the package. */
+function storedMessages(turn: RunningTurn, delivery: Delivery, to: Recipient): Turn['messages'] {
+  const isQuery = to.entity === undefined && to.unit.includes(SHARD_SIGN)
+  return isQuery ? undefined : (turn as Partial<Turn>).messagesTo?.(delivery, to)
+}
+
+/** The payload does not refer to the caller's memory. */
+function encoded([topic, value]: Call): [type: MessageType | undefined, payload: Payload] {
+  const type = typeof topic === 'string' ? undefined : typeOf(topic)
+  try {
+    const payload = type === undefined ? bytesFor(topic as string, value) : payloadOf(type.input, value)
+    return [type, typeof payload === 'string' ? payload : new Uint8Array(payload)]
+  } catch (error) {
+    throw about(error, undefined, type?.topic ?? (topic as string), false)
+  }
 }
 
 /** Selects the overload. Any other value is validated as a payload. */
@@ -167,6 +236,7 @@ function calleeOf<Result>(
 ): Callee<Result> {
   return {
     to: topicOf(to),
+    addressee: to,
     call: (topic, payload, options) =>
       typeof topic === 'string' ? method(payload, options) : method(topic, payload, options),
   }
@@ -174,10 +244,22 @@ function calleeOf<Result>(
 
 const SEND_OPTIONS = { timeoutMs: true, idempotent: true, headers: true } as const
 const SEND_NAMES = namesOf<UnitSendOptions>(SEND_OPTIONS)
-const REQUEST_NAMES = namesOf<UnitRequestOptions>({ ...SEND_OPTIONS, signal: true, parent: true })
+const REQUEST_NAMES = namesOf<UnitRequestOptions>({
+  ...SEND_OPTIONS,
+  signal: true,
+  parent: true,
+  idempotencyKey: true,
+})
+const keyCheck = text(DELIVERY_LIMITS.keyBytesMax)
 
 const NO_OPTIONS: UnitRequestOptions = {}
-const DEFAULTS: Pick<PendingMessage, 'idempotent' | 'signal' | 'headers'> & { readonly timeoutMs: number } = {
+export interface ReadOptions extends Pick<PendingMessage, 'idempotent' | 'signal' | 'headers'> {
+  readonly timeoutMs: number
+  readonly key: string | undefined
+}
+
+const DEFAULTS: ReadOptions = {
+  key: undefined,
   timeoutMs: DELIVERY_LIMITS.unitTimeoutMs,
   idempotent: false,
   signal: undefined,
@@ -190,22 +272,19 @@ export function readOptions(
   type: MessageType | undefined,
   to: Addressee,
   isOneWay: boolean,
-) {
+): ReadOptions {
   const options = given ?? NO_OPTIONS
-  let read = DEFAULTS
-  if (options !== NO_OPTIONS || type?.timeoutMs !== undefined || type?.idempotent !== undefined) {
-    const reader = new Reader(options, '', isOneWay ? SEND_NAMES : REQUEST_NAMES)
-    checkCallValues(options)
-    const { timeoutMs, signal } = resolveCall(options, type ?? topicOf(to))
-    read = {
-      timeoutMs: timeoutMs ?? DELIVERY_LIMITS.unitTimeoutMs,
-      idempotent: reader.optional('idempotent', flag, type?.idempotent ?? false),
-      signal: isOneWay ? undefined : (signal ?? undefined),
-      // Copy the headers, because they may be sent later.
-      headers: reader.optional('headers', (given) => ({ ...checkHeaders(given) }), undefined),
-    }
+  if (options === NO_OPTIONS && type?.timeoutMs === undefined && type?.idempotent === undefined)
+    return DEFAULTS
+  const reader = new Reader(options, '', isOneWay ? SEND_NAMES : REQUEST_NAMES)
+  checkCallValues(options)
+  const { timeoutMs, signal } = resolveCall(options, type ?? topicOf(to))
+  return {
+    key: reader.optional('idempotencyKey', keyCheck, undefined),
+    timeoutMs: timeoutMs ?? DELIVERY_LIMITS.unitTimeoutMs,
+    idempotent: reader.optional('idempotent', flag, type?.idempotent ?? false),
+    signal: isOneWay ? undefined : (signal ?? undefined),
+    // Copy the headers, because they may be sent later.
+    headers: reader.optional('headers', (given) => ({ ...checkHeaders(given) }), undefined),
   }
-  // A request names the turns that wait for it.
-  const chain = isOneWay || TURNS.count === 0 ? undefined : runningTurn()?.chainHeader()
-  return chain === undefined ? read : { ...read, headers: { ...read.headers, ...chain } }
 }

@@ -19,7 +19,7 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import type { Member } from '../../../membership/model/model.js'
 import { isBytes, notBytes, type Payload } from '../../../messaging/bytes.js'
 import { RequestDeclined, textOf } from '../../../messaging/failures.js'
-import { NO_HEADERS } from '../../../messaging/headers.js'
+import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { noteHandler } from '../../../messaging/turns/running-turn.js'
 import { turnEnds } from '../../snapshots/changes/slices.js'
 import type { SnapshotPosition } from '../../snapshots/model/backend.js'
@@ -29,6 +29,10 @@ import { restartFence } from '../allocation/fencing-token.js'
 import { withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox, showCertificate } from '../delivery/mailbox.js'
+import type { Stamp } from '../delivery/stamp.js'
+import type { Attempt } from '../exactly-once/attempt.js'
+import type { Exchange } from '../exactly-once/exchange.js'
+import { MessageTable } from '../exactly-once/message-table.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { FaultTracker } from '../operator/fault-tracker.js'
 import { nothingToSave, withReceipt } from '../save.js'
@@ -46,6 +50,7 @@ export interface UnitPorts {
   readonly runtime: ServiceRuntime
   readonly faults?: FaultTracker
   readonly batches?: WriteBatches
+  readonly exchange?: Exchange | undefined
   /** Claims the unit's snapshots. Resolves with undefined if the unit is not persisted. */
   claim(fence: number): Promise<UnitClaim | undefined>
   /** Other members that have its last snapshot. */
@@ -93,6 +98,8 @@ export class UnitSupervisor {
   readonly #ports: UnitPorts
   #abortController = sharedController()
   #running: Incarnation | undefined
+  /** That of the latest incarnation, which keeps sending until it has stopped. */
+  #table: MessageTable | undefined
   /** Serializes messages and snapshots. */
   readonly #mailbox: Mailbox
   /** Why the unit has not started, or an empty string. */
@@ -164,11 +171,11 @@ export class UnitSupervisor {
     refuseLate: RefuseLate = () => {},
     headers = NO_HEADERS,
     mayUseInPlace = true,
+    attempt?: Attempt,
   ): NowOrLater<Payload | undefined> {
     const incarnation = this.admit(borrowed)
     const { unit } = incarnation
-    const turn = new Turn(incarnation.turns, headers)
-    if (unit.isConcurrent !== true) refuseLate = turn.admit(undefined, refuseLate)
+    const turn = new Turn(incarnation.turns, headers, attempt)
     const inPlace = mayUseInPlace && this.#mailbox.isIdle ? inPlaceOf(unit.handle) : undefined
     const bytes = unit.isConcurrent === true || inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
     const answer = () => {
@@ -189,6 +196,22 @@ export class UnitSupervisor {
       released(turn.unlessCycle(this.#mailbox.message(bytes.length, refuseLate, answer, bytes)), this.name)
     const inTurn = unit.isConcurrent === true ? (answer as () => NowOrLater<UnitAnswer>) : queued
     return whenDone(inTurn, this.#onAnswer, this.#onFailure)
+  }
+
+  /** Like `handle`, for an attempt that may have a receipt. */
+  handleStamped(
+    stamp: Stamp,
+    borrowed: Uint8Array,
+    refuseLate: RefuseLate,
+    headers: MessageHeaders,
+    mayUseInPlace: boolean,
+  ): Promise<Payload | undefined> {
+    const { table } = this.admit(borrowed).turns
+    if (table?.keepsReceipts !== true) throw new RequestDeclined()
+    return table.inbox.receive(stamp, borrowed, headers, (attempt) => {
+      if (table !== this.turns?.table) throw new RequestDeclined()
+      return this.handle(attempt.bytes, refuseLate, headers, mayUseInPlace, attempt)
+    })
   }
 
   /** Returns the running instance, or throws `RequestDeclined`. */
@@ -229,6 +252,7 @@ export class UnitSupervisor {
   ): Promise<number | undefined> {
     if (incarnation === undefined) return undefined
     const { unit, writer } = incarnation
+    if (kind === 'automatic') incarnation.turns.table?.dropFloorsIfAlone()
     if (unit.save !== undefined) return unit.save(kind, take)
     const { snapshot } = unit
     if (writer === undefined || snapshot === undefined) return undefined
@@ -345,6 +369,7 @@ export class UnitSupervisor {
 
   #finish(reason: UnitStopReason): void {
     this.#hasEnded = true
+    this.#table?.end()
     this.#ports.runtime.publish({ type: 'unitStopped', unit: this.name, reason })
     this.#ports.stopped(reason, this.#isUnsaved)
     this.#markEnded()
@@ -401,7 +426,7 @@ export class UnitSupervisor {
     refuseGenerator(unit?.handle, 'handle')
     if (unit?.save !== undefined) writer?.forgetBytes()
     noteHandler(unit?.handle)
-    const turns = new TurnHost(context, this.#ports.runtime, this.drain)
+    const turns = this.#turnsOf(context, unit ?? {})
     incarnation = { unit: unit ?? {}, isStarting: unit === undefined, context, writer, turns }
     if (incarnation.isStarting) incarnation.unit = { work: this.#finishStart(incarnation, begun) }
     // Avoid an unhandled rejection before `#runUntilStopped` awaits it.
@@ -412,6 +437,21 @@ export class UnitSupervisor {
     this.#startedMs = this.#ports.runtime.clock.nowMs()
     this.#ports.started(fence, incarnation.isStarting)
     this.#ports.runtime.publish({ type: 'unitStarted', unit: this.name, fence })
+  }
+
+  #turnsOf(context: UnitContext, unit: RunningUnit): TurnHost {
+    const { runtime, exchange } = this.#ports
+    const { savesBeforeResponse = false, keyWindowMs } = this.#program
+    const storage = this.#program.isPersisted && !this.#hasEnded ? unit.storage : undefined
+    this.#table =
+      exchange && storage && new MessageTable(exchange, context, storage, savesBeforeResponse, keyWindowMs)
+    return new TurnHost(
+      context,
+      runtime,
+      this.drain,
+      (to, probe) => void exchange?.ask(to, { type: 'probe', probe }),
+      this.#table,
+    )
   }
 
   async #ready(signal: AbortSignal, lateSnapshots: LateSnapshotCheck | undefined): Promise<void> {
@@ -550,6 +590,8 @@ export class UnitSupervisor {
     } catch (error) {
       this.#stopFailed(error)
     }
+    this.#table?.end()
+    this.#table = undefined
   }
 
   #failed(error: unknown): void {

@@ -21,7 +21,7 @@ export type LocalFault = Pick<UnitFault, 'reason' | 'name' | 'messageType' | 'co
 /** A message, the hook that runs instead of a handler, or a periodic write. */
 export type Activity = Uint8Array | '(start)' | '(stop)' | '(alarm)' | '(save)'
 
-const STEPS = ['save', 'load', 'alarm', 'session'] as const
+const STEPS = ['save', 'load', 'alarm', 'crash', 'session'] as const
 type Step = (typeof STEPS)[number]
 
 const UNFINISHED_WRITE =
@@ -62,6 +62,7 @@ export class FaultTracker {
     save: new Map(),
     load: new Map(),
     alarm: new Map(),
+    crash: new Map(),
     session: new Map(),
   }
   #timer: { cancel(): void } | undefined
@@ -88,9 +89,13 @@ export class FaultTracker {
     // Only a message retries a start. An invalid state stays invalid, even if no further message proves it.
     const expires = step === 'load' && !isCode(error, 'ERR_SKEIN_INVALID_STATE')
     const untilMs = expires ? nowMs + LIMITS.failedStartMs : Number.POSITIVE_INFINITY
-    const isListed = step === 'save' || step === 'load' || nowMs - sinceMs >= LIMITS.retriesFailingMs
+    const isListed = (step !== 'alarm' && step !== 'session') || nowMs - sinceMs >= LIMITS.retriesFailingMs
     failures.set(path, { unit, entity, sinceMs, detail, untilMs, isListed })
     if (isListed) this.onFault?.()
+  }
+
+  has(step: Step, unit: string, entity: string | undefined): boolean {
+    return this.#failures[step].has(pathOf({ unit, entity }))
   }
 
   /** The step has succeeded, or is no longer needed. */

@@ -99,7 +99,9 @@ export class LiveEntityOperator implements CheckingEntityOperator {
         'a name that a member declares, because this node has no storage to read it from. Export through a node that has',
       )
     if (this.#isSingle)
-      return yield* this.#entitiesIn(after === undefined ? await storedRowsOf(snapshots, this.#name) : [])
+      return yield* this.#entitiesIn(
+        after === undefined ? await storedRowsOf(snapshots, this.#name, this.#ports.units.runtime.clock) : [],
+      )
     const first = after === undefined ? 0 : this.#shardOf(after)
     for (let shard = first; shard < this.#shards; shard += 1) {
       const rows = await storedRowsOfShard(snapshots, shardOf(this.#name, shard), this.#ports)

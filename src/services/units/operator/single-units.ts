@@ -4,6 +4,7 @@
  */
 
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import { sleep } from '../../../base/time/delays.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
@@ -14,6 +15,7 @@ import type { ReplicatedStore } from '../../snapshots/replication/replicated-sna
 import type { SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
 import { locate, UNIT_PREFIX } from '../delivery/locate.js'
+import { SingleTable } from '../exactly-once/single-table.js'
 import type { UnitSupervisor } from '../lifecycle/supervisor.js'
 import { readRecord } from '../state/stored-record.js'
 import type { UnitService } from '../unit-service.js'
@@ -84,8 +86,12 @@ export async function askSingleUnit(
 }
 
 /** The newest record of a singleton or job. An untouched initial state is none. */
-export async function storedRowsOf(snapshots: SnapshotStore, unit: string): Promise<Row[]> {
-  const bytes = await newestSnapshotOf(snapshots, unit)
+export async function storedRowsOf(
+  snapshots: SnapshotStore,
+  unit: string,
+  clock: ShellClock,
+): Promise<Row[]> {
+  const { record: bytes } = await SingleTable.load(await newestSnapshotOf(snapshots, unit), clock)
   return bytes === undefined || readRecord(bytes).isInitial ? [] : [{ id: unit, record: base64Of(bytes) }]
 }
 
@@ -119,7 +125,7 @@ async function execute(
       () => undefined,
       () => true,
     )
-    const rows = await storedRowsOf(snapshots!, name).catch((error) => {
+    const rows = await storedRowsOf(snapshots!, name, units.runtime.clock).catch((error) => {
       // A holder has left during the read. The caller asks again.
       if (!isSkeinError(error, 'ERR_SKEIN_STORAGE') || !error.retryable) throw error
     })

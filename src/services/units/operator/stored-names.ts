@@ -4,7 +4,7 @@ import { isSkeinError } from '../../../base/errors.js'
 import type { StoredName } from '../../../cluster/entity-operator.js'
 import * as json from '../../../wire/json.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
-import { readTable } from '../../snapshots/format/entity-table.js'
+import { isOwn, readTable } from '../../snapshots/format/entity-table.js'
 import type { SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { LOCK_TABLE_UNIT, SHARD_SIGN } from '../allocation/offer.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'
@@ -59,6 +59,6 @@ export async function storedRowsOfShard(
   const entries = await inSlices(readTable(table), ports.units.runtime.clock)
   return [...entries.keys()].sort().flatMap((id) => {
     const { state } = entries.get(id)!
-    return state === undefined ? [] : { id, record: base64Of(state) }
+    return state === undefined || isOwn(id) ? [] : { id, record: base64Of(state) }
   })
 }

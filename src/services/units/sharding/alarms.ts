@@ -20,7 +20,7 @@ export interface AlarmHost {
   /** See `AlarmQueue`. */
   enqueue(fire: () => Promise<void>): void
   /** See `receiveAlarm`. */
-  deliver(id: string): unknown
+  deliver(id: string, isOverdue: boolean): unknown
 }
 
 export interface AlarmPorts extends AlarmHost {
@@ -46,8 +46,11 @@ export class Alarms {
   readonly #alarms = new Map<string, Alarm>()
   /** Each function frees the place of a firing alarm in the queue. */
   readonly #releases = new Set<() => void>()
+  /** An earlier owner may have begun the alarms that were due by then. */
+  readonly #startedAtMs: number
 
   constructor(private readonly ports: AlarmPorts) {
+    this.#startedAtMs = ports.date.nowMs()
     ports.signal.addEventListener('abort', () => this.#end(), { once: true })
     if (!ports.signal.aborted) ports.date.listeners.add(this.#onDateChanged)
   }
@@ -123,7 +126,7 @@ export class Alarms {
 
   async #fire(alarm: Alarm): Promise<void> {
     try {
-      if (this.isDue(alarm.id)) await this.ports.deliver(alarm.id)
+      if (this.isDue(alarm.id)) await this.ports.deliver(alarm.id, alarm.atMs! < this.#startedAtMs)
     } catch (error) {
       return this.#retry(alarm, error)
     }

@@ -5,18 +5,19 @@
 import { SkeinError } from '../../../base/errors.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { inCleanContext } from '../../../base/platform/async-context.js'
-import type { NowOrLater } from '../../../base/platform/now-or-later.js'
+import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js'
 import { isBytes, isThenable, notBytes } from '../../../messaging/bytes.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { noteHandler, outsideTurns } from '../../../messaging/turns/running-turn.js'
 import { type Mailbox, showCertificate } from '../delivery/mailbox.js'
 import { isCode, unlessFenced } from '../lifecycle/errors.js'
 import { nothingToSave, withReceipt } from '../save.js'
-import type { TurnResult } from '../state/held-response.js'
+import { HeldResponse, keptAnswer, type TurnResult } from '../state/held-response.js'
 import type { LiveState, StateSlot } from '../state/live-state.js'
 import { readOnlyTest } from '../state/read-only.js'
 import type { SaveGate } from '../state/save-gate.js'
 import {
+  type Alongside,
   type CommitRules,
   Commits,
   discardedError,
@@ -149,15 +150,24 @@ export class EntityInstance implements StateSlot, InstanceSlot {
     this.hasSaved = false
     if (this.state !== undefined) return handler.call(entity, message, turn)
     const call = (_?: unknown, bytes = message) => handler.call(entity, bytes) as NowOrLater<UnitAnswer>
-    if (this.commits === undefined) return turn.run(call)
-    return this.commits.respond(turn, message, this.#readsOnly!(message), call)
+    if (this.commits !== undefined)
+      return this.commits.respond(turn, message, this.#readsOnly!(message), call)
+    const result = turn.run(call)
+    return turn.messages === undefined ? result : andThen(result, (answer) => this.#withReceipt(turn, answer))
+  }
+
+  /** An entity without a snapshot has no commit that would store the receipt. */
+  #withReceipt(turn: Turn, answer: UnitAnswer): TurnResult {
+    const kept = keptAnswer(answer)
+    turn.messages!.end(() => kept)
+    return new HeldResponse(this.whenSaved() ?? Promise.resolve(), () => kept)
   }
 
   #snapshotState(): InstanceState {
     return {
       prepare() {},
-      capture: () => this.#takeSnapshot(),
-      captureTurn: (isReadOnly) => (isReadOnly ? undefined : this.collect()),
+      capture: (_, alongside) => this.#takeSnapshot(alongside),
+      captureTurn: (isReadOnly, alongside) => (isReadOnly ? undefined : this.collect(alongside)),
       differs: async (isReadOnly) =>
         !isReadOnly && !isSameState(stateOf(this.id, await this.#entity?.snapshot?.()), this.record()),
     }
@@ -204,9 +214,9 @@ export class EntityInstance implements StateSlot, InstanceSlot {
   }
 
   /** Takes and records a snapshot. Returns undefined if that was synchronous. */
-  collect(): Promise<void> | undefined {
+  collect(alongside?: Alongside): Promise<void> | undefined {
     if (this.#phase !== 'running' || this.isDiscarded) return undefined
-    return this.state === undefined ? this.#takeSnapshot() : (this.state.poll() ?? undefined)
+    return this.state === undefined ? this.#takeSnapshot(alongside) : (this.state.poll() ?? undefined)
   }
 
   /** Records a deletion or a new alarm after the current turn, in case no handler has made that change. */
@@ -307,12 +317,17 @@ export class EntityInstance implements StateSlot, InstanceSlot {
     return nothingToSave(pathOf({ unit: this.context.name, entity: this.id }), reason)
   }
 
-  #takeSnapshot(): Promise<void> | undefined {
+  #takeSnapshot(alongside?: Alongside): Promise<void> | undefined {
     const sequence = ++this.#lastRequested
+    const onCaptured = alongside?.()
     const snapshot = this.#entity?.snapshot?.()
     if (isThenable(snapshot))
-      return Promise.resolve(snapshot).then((late) => this.#recordSnapshot(sequence, late))
+      return Promise.resolve(snapshot).then((late) => {
+        this.#recordSnapshot(sequence, late)
+        onCaptured?.()
+      })
     this.#recordSnapshot(sequence, snapshot)
+    onCaptured?.()
     return undefined
   }
 

@@ -9,7 +9,7 @@ import { type ShellClock, systemClock } from '../../../base/time/clock.js'
 import type { Checkpoint } from '../../snapshots/changes/checkpoint.js'
 import { inSlices, type Sliced, visitAll } from '../../snapshots/changes/slices.js'
 import { changeOf } from '../../snapshots/format/change.js'
-import { type Entry, entryBytes, readTable, writeTable } from '../../snapshots/format/entity-table.js'
+import { type Entry, entryBytes, isOwn, readTable, writeTable } from '../../snapshots/format/entity-table.js'
 import { SNAPSHOT_LIMITS } from '../../snapshots/limits.js'
 import type { UnitState } from '../lifecycle/state-writer.js'
 
@@ -30,6 +30,8 @@ export class EntityStates implements UnitState {
   #revision = 0
   #size = 0
   #passivatedCount = 0
+  /** The entries that are no entities. See `MessageTable`. */
+  ownCount = 0
 
   /** `observe` sees each state that is loaded or recorded. */
   constructor(
@@ -53,6 +55,10 @@ export class EntityStates implements UnitState {
 
   get entries(): Iterable<Entry> {
     return this.#entries.values()
+  }
+
+  get own(): Iterable<Entry> {
+    return [...this.#entries.values()].filter(({ id }) => isOwn(id))
   }
 
   get running(): Iterable<string> {
@@ -125,18 +131,23 @@ export class EntityStates implements UnitState {
     this.#adjustTotals(last, -1)
     this.#adjustTotals(next, 1)
     this.#revision += 1
-    if (last?.state !== next?.state) this.onChange(id, next?.state)
+    if (last?.state !== next?.state && !isOwn(id)) this.onChange(id, next?.state)
   }
 
   #adjustTotals(entry: Entry | undefined, sign: 1 | -1): void {
     if (entry === undefined) return
-    if (sign === 1) this.observe?.(entry.state)
     this.#size += sign * entryBytes(entry)
+    if (isOwn(entry.id)) {
+      this.ownCount += sign
+      return
+    }
+    if (sign === 1) this.observe?.(entry.state)
     if (entry.isPassivated) this.#passivatedCount += sign
   }
 
   *#ids(arePassivated: boolean): Generator<string> {
-    for (const { id, isPassivated } of this.#entries.values()) if (isPassivated === arePassivated) yield id
+    for (const { id, isPassivated } of this.#entries.values())
+      if (isPassivated === arePassivated && !isOwn(id)) yield id
   }
 }
 

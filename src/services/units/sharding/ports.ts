@@ -41,4 +41,6 @@ export interface ShardedOptions {
    * after 10 s, and only if other entities wait for the move.
    */
   readonly abandonAfterMs?: number | undefined
+  /** How long a request's `idempotencyKey` and its response are kept, in milliseconds. Default: 86,400,000. */
+  readonly idempotencyWindowMs?: number | undefined
 }

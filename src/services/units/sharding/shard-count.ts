@@ -9,7 +9,7 @@
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import type { Directory } from '../../directory/directory.js'
 import { atOnce } from '../../snapshots/changes/slices.js'
-import { readTable } from '../../snapshots/format/entity-table.js'
+import { isOwn, readTable } from '../../snapshots/format/entity-table.js'
 import type { SnapshotOwner, SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
 import { hashOf } from '../allocation/placement.js'
@@ -132,7 +132,7 @@ export class ShardCount {
     const read = async (shard: number) => {
       const [newest] = (await this.ports.snapshots?.history(shardOf(this.name, shard))) ?? []
       const entries = atOnce(readTable(newest?.bytes ?? new Uint8Array()))
-      return [...entries.keys()].map((id) => ({ shard, hash: hashOf(id) }))
+      return [...entries.keys()].flatMap((id) => (isOwn(id) ? [] : { shard, hash: hashOf(id) }))
     }
     let sampled: readonly SampledEntity[] = []
     for (let at = 0; at < shards.length && sampled.length < SAMPLE_ENTITIES; at += READS_AT_ONCE)

@@ -19,11 +19,12 @@ import { withHeaders } from '../delivery/current-message.js'
 import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
+import type { UnitStorage } from '../exactly-once/message-table.js'
 import { abandoned, isCode } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { Activity, FaultTracker } from '../operator/fault-tracker.js'
 import { ShardCommands } from '../operator/shard-commands.js'
-import { released, type TurnResult } from '../state/held-response.js'
+import { released, type TurnResult, throwing } from '../state/held-response.js'
 import { SaveGate } from '../state/save-gate.js'
 import type { StateType } from '../state/state-type.js'
 import { alarmOf } from '../state/stored-record.js'
@@ -156,6 +157,11 @@ export class Entities {
     }
   }
 
+  /** Undefined unless the entities are persisted. */
+  get storage(): UnitStorage | undefined {
+    return this.#gate && { entries: this.#states, gate: this.#gate }
+  }
+
   get size(): number {
     return this.#residents.size
   }
@@ -247,7 +253,7 @@ export class Entities {
       const why = `${id} is in another shard here; offer this name with the same number of shards on all members`
       throw new DeliveryFailure(this.#topicOf(id), new Error(why), 'start')
     }
-    refuseLate = turn.admit(id, refuseLate, this.stopping.signal)
+    turn.address(id, this.stopping.signal)
     const resident = this.#residentOf(id)
     const { mailbox, entity, instance } = resident
     // Safety: the bytes are reused while the message waits for a restart.
@@ -389,6 +395,7 @@ export class Entities {
     }
     const fail = (error: unknown): never => {
       if (error instanceof RequestDeclined) throw error
+      turn.messages?.end(throwing(error))
       const topic = this.#topicOf(resident.id)
       if (resident.entity === undefined) throw new DeliveryFailure(topic, error, 'start')
       throw new HandlerFailure(topic, error)

@@ -8,6 +8,7 @@ import { concurrencyCheck } from '../../../messaging/flow/handle-options.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import type { Unit } from '../delivery/unit.js'
+import { keyWindowOf } from '../host.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { StatefulShardedOptions } from '../state/options.js'
 import { entitiesWithState, hasState } from '../state/stateful.js'
@@ -40,6 +41,7 @@ const KEYS = namesOf<ShardedOptions>({
   passivateAfterMs: true,
   snapshotIdle: true,
   abandonAfterMs: true,
+  idempotencyWindowMs: true,
 })
 const FORMS =
   'pass { state, handle } or { factory } to host entities. On a node that only calls them, use await shardedProxy(name)'
@@ -87,6 +89,7 @@ export function sharded(
     savesBeforeResponse: snapshots === 'eachMessage',
     refused: (shard, bytes) => running.get(shard)?.refused(bytes),
     intervalMs,
+    keyWindowMs: keyWindowOf(options),
     fault: () => count?.fault,
     start: async (context, snapshot, saveState) => {
       if (count !== undefined) await count.verify(context.name, context.fence)
@@ -112,6 +115,7 @@ export function sharded(
       running.set(context.name, entities)
       return {
         isConcurrent: true,
+        storage: entities.storage,
         snapshotPhase: 1 - ((number * GOLDEN_RATIO) % 1),
         handle: entities.handle.bind(entities),
         save: () => entities.save(),

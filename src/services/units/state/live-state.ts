@@ -6,7 +6,7 @@
 
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { isSameState } from '../sharding/entity-states.js'
-import type { InstanceState, StateRecord } from '../turns/commits.js'
+import type { Alongside, InstanceState, StateRecord } from '../turns/commits.js'
 import { AssignmentWatch } from './assignments.js'
 import { matchesOutline, type Outline, outlineOf } from './outline.js'
 import { freeze } from './shared-objects.js'
@@ -165,13 +165,13 @@ export class LiveState implements InstanceState<object> {
     return this.value
   }
 
-  captureTurn(isReadOnly: boolean): NowOrLater<void> {
+  captureTurn(isReadOnly: boolean, alongside?: Alongside): NowOrLater<void> {
     if (isReadOnly) return this.captureMetadata()
     const { autoSave, undoOnError, isComputed } = this.#type
     this.#mayDiffer = true
     // The result of a `state` function is stored with the first handler that may write.
     const isNew = isComputed && this.#record === undefined
-    if (autoSave || undoOnError || isNew || this.hasNewMetadata) return this.capture(isNew)
+    if (autoSave || undoOnError || isNew || this.hasNewMetadata) return this.capture(isNew, alongside)
     this.#type.copyForeignFields(this.#value)
   }
 
@@ -197,29 +197,34 @@ export class LiveState implements InstanceState<object> {
    * Puts a changed state into the slot. With `isExplicit`, user code has asked for it, so an initial or migrated
    * state counts as changed. Throws or rejects with `ERR_SKEIN_INVALID_STATE`.
    */
-  capture(isExplicit = false): NowOrLater<void> {
+  capture(isExplicit = false, alongside?: Alongside): NowOrLater<void> {
     if (this.#capturing !== undefined) {
-      const again = () => this.capture(isExplicit)
+      const again = () => this.capture(isExplicit, alongside)
       return this.#capturing.then(again, again)
     }
-    if (this.isDeleted) return this.#captureDeletion()
+    const onCaptured = alongside?.()
+    if (this.isDeleted) {
+      this.#captureDeletion()
+      return onCaptured?.()
+    }
     const isAssigned = this.#assignments?.isAssigned === true
     if (isExplicit || isAssigned || this.hasNewMetadata || !this.#matchesOutline()) {
       captureDepth += 1
       try {
-        return this.#captureEncoded(isExplicit, isAssigned)
+        return this.#captureEncoded(isExplicit, isAssigned, onCaptured)
       } finally {
         captureDepth -= 1
       }
     }
     this.#mayDiffer = false
+    onCaptured?.()
   }
 
   #matchesOutline(): boolean {
     return this.#isPlain && this.#outline !== undefined && matchesOutline(this.#value, this.#outline)
   }
 
-  #captureEncoded(isExplicit: boolean, isAssigned: boolean): NowOrLater<void> {
+  #captureEncoded(isExplicit: boolean, isAssigned: boolean, onCaptured?: () => void): NowOrLater<void> {
     const type = this.#type
     const value = this.#value
     const record = this.#record
@@ -254,6 +259,7 @@ export class LiveState implements InstanceState<object> {
         this.#body = omitted ? new Uint8Array(body) : stored.body
         omitted?.follow(stored, this.#body, value)
       } else if (hasNewAlarm) this.#put({ ...record!, alarmAtMs })
+      onCaptured?.()
       this.#isPlain = isPlain
       this.#mayDiffer = false
       // The check of such a state is synchronous, so `value` still equals `body`.

@@ -103,7 +103,7 @@ export interface StatefulShardedOptions<State extends object, Context = Stateful
 /** Defines a singleton with a persistent, typed state. */
 export interface StatefulSingletonOptions<State extends object>
   extends StateOptions<State>,
-    Pick<HostOptions<State>, 'handle' | 'stop' | 'intervalMs' | 'abandonAfterMs'> {
+    Pick<HostOptions<State>, 'handle' | 'stop' | 'intervalMs' | 'abandonAfterMs' | 'idempotencyWindowMs'> {
   /** Called for each instance, also after an undo, before `run` and the first message. */
   readonly start?: ((state: State, context: UnitContext) => unknown) | undefined
   /**

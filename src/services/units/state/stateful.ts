@@ -3,6 +3,7 @@ import { callable } from '../../../base/options/checks.js'
 import { refuseGenerator } from '../../../base/options/generator.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { namesOf, Reader } from '../../../base/options/reader.js'
+import { SingleTable } from '../exactly-once/single-table.js'
 import { type HostedUnit, offerPersisted } from '../host.js'
 import type { CommitRules } from '../turns/commits.js'
 import { PersistedUnit, type UnitDefinition } from '../turns/persisted-unit.js'
@@ -32,6 +33,7 @@ const COMMON = {
   stop: true,
   intervalMs: true,
   abandonAfterMs: true,
+  idempotencyWindowMs: true,
 } as const
 const KEYS = {
   singleton: namesOf<StatefulSingletonOptions<object>>({ ...COMMON, run: true }),
@@ -74,12 +76,13 @@ export function unitWithState(
 ): HostedUnit {
   const { type } = readStateOptions(units, name, options, KEYS[kind])
   if (options.handle !== undefined) checkHandler(options.handle)
-  const start: UnitProgram['start'] = (context, stored, saveState, mailbox) => {
+  const start: UnitProgram['start'] = async (context, stored, saveState, mailbox) => {
+    const table = await SingleTable.load(stored, units.clock)
     const version = units.trackVersion(context, type.version)
-    version.observe(stored)
+    version.observe(table.record)
     version.loaded()
     const definition = { ...definitionOf(name, type, options), observe: version.observe }
-    return new PersistedUnit(definition, units, context, stored, saveState!, mailbox).start()
+    return new PersistedUnit(definition, units, context, table, saveState!, mailbox).start()
   }
   return offerPersisted(units, name, kind === 'host' ? 'home' : 'oldest', options, start, type.autoSave, type)
 }

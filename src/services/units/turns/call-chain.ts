@@ -1,13 +1,10 @@
 /**
- * Detects a request that would wait for its own chain of callers. A handler's request to a unit carries a header
- * with the turns that wait for it. The receiver refuses the request if one of those turns is its current one.
- *
- * skein cannot see whether a handler awaits its request. So the receiver's turn gets a moment to go on.
+ * A handler's request to a unit carries a header with the turns that wait for it. A draining shard serves the requests
+ * that its own turns await, and `cycles.ts` follows the last turn of the chain.
  */
-import { DeliveryFailure } from '../../../cluster/events/handler-failure.js'
 import { emptyRecord, type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { type Addressee, topicOf } from '../unit-names.js'
+import type { Addressee } from '../unit-names.js'
 
 export const CHAIN_HEADER = 'skein-callers'
 
@@ -27,21 +24,19 @@ export function extendChain(callers: string | undefined, link: string): string {
   return chain
 }
 
-export function includesAny(callers: string, links: Iterable<string>): boolean {
+export function includesAny(callers: string, turns: Iterable<{ readonly link: string }>): boolean {
   const chain = callers.split(SEPARATOR)
-  for (const link of links) if (chain.includes(link)) return true
+  for (const { link } of turns) if (chain.includes(link)) return true
   return false
 }
 
-/** `link` is the current turn of the recipient. */
-export function cycleOf(callers: string, link: string, to: Addressee): Error | undefined {
-  const links = callers.split(SEPARATOR)
-  if (!links.includes(link)) return undefined
-  const names = [...links.slice(links.indexOf(link)), link].map((one) =>
-    decodeURIComponent(one.slice(one.indexOf(':') + 1)),
-  )
-  const why = `the request would wait for its own caller, in the cycle ${names.join(' -> ')}. It was not handled. Pass the data with the first request, or use send() for one of the calls`
-  return new DeliveryFailure(topicOf(to), new Error(why), 'start')
+/** The link of the turn that has made the request. */
+export function lastOf(callers: string): string {
+  return callers.slice(callers.lastIndexOf(SEPARATOR) + 1)
+}
+
+export function nameIn(link: string): string {
+  return decodeURIComponent(link.slice(link.indexOf(':') + 1))
 }
 
 /** The headers that a handler sees, and may pass on. */

@@ -12,18 +12,25 @@ import { runningTurn } from '../../../messaging/turns/running-turn.js'
 import { HeldResponse, keptAnswer, type TurnResult, throwing } from '../state/held-response.js'
 import type { UnitAnswer } from '../unit.js'
 import type { Output, Turn, TurnState } from './turn.js'
+import type { Point } from './turn-messages.js'
 
 /** The serialized state of an instance. It is undefined if none is stored. An unchanged one stays the same object. */
 export type StateRecord = Uint8Array | undefined
+
+/**
+ * Lets other entries join a capture. The state calls it as it is serialized, and calls the result in the same step in
+ * which it replaces its record, or finds it unchanged. So no write has only one of the two.
+ */
+export type Alongside = () => () => void
 
 /** The state of an instance. A *capture* serializes it, and replaces the record if it has changed. */
 export interface InstanceState<Value = unknown> {
   /** Returns what the next handler gets. */
   prepare(isReadOnly: boolean): NowOrLater<Value>
   /** `isExplicit`: user code has called `save()`. Throws or rejects if the state cannot be saved. */
-  capture(isExplicit?: boolean): NowOrLater<void>
-  /** Captures what a handler may have changed. */
-  captureTurn(isReadOnly: boolean): NowOrLater<void>
+  capture(isExplicit?: boolean, alongside?: Alongside): NowOrLater<void>
+  /** Captures what a handler may have changed. After a read-only one, it ignores `alongside`. */
+  captureTurn(isReadOnly: boolean, alongside?: Alongside): NowOrLater<void>
   /** Whether that would be anything. */
   differs(isReadOnly: boolean): NowOrLater<boolean>
 }
@@ -122,6 +129,7 @@ export class Commits<Value = unknown> implements TurnState {
     handler: (value: Value, bytes: Uint8Array) => NowOrLater<UnitAnswer>,
     beforeSave?: () => void,
   ): NowOrLater<TurnResult> {
+    turn.admit(isReadOnly)
     const prepared = this.state.prepare(isReadOnly)
     const mayWait = prepared instanceof Promise || this.#capturing || this.rules.background
     const bytes = mayWait ? new Uint8Array(borrowed) : borrowed
@@ -161,16 +169,43 @@ export class Commits<Value = unknown> implements TurnState {
   }
 
   #commit(message: Message, respond: () => UnitAnswer, hasThrown: boolean): NowOrLater<TurnResult> {
-    message.turn.end()
-    if (message.isReadOnly) message.record = this.slot.record()
+    const { turn, isReadOnly } = message
+    turn.end()
+    if (isReadOnly) message.record = this.slot.record()
+    const alongside = turn.messages && this.#ending(message, respond)
     return whenDone(
-      () => this.state.captureTurn(message.isReadOnly),
-      () => this.#hold(message, respond),
+      () => this.state.captureTurn(isReadOnly, alongside),
+      () => {
+        if (isReadOnly) turn.messages?.end(respond)
+        return this.#hold(message, respond)
+      },
       (error) =>
         this.#isAtomic
           ? this.#undo(message, hasThrown ? respond : throwing(error))
           : this.#hold(message, throwing(error)),
     )
+  }
+
+  /** Stores the entries of the turn with its capture. */
+  #alongside({ turn }: Message, then?: (point: Point | undefined) => void): Alongside {
+    return () => {
+      const store = turn.messages?.mark()
+      return () => {
+        const point = store?.(this.slot.record())
+        then?.(point)
+      }
+    }
+  }
+
+  #ending(message: Message, respond: () => UnitAnswer): Alongside {
+    const end = () => message.turn.messages!.end(respond, message.record !== this.slot.record())
+    return this.#alongside(message, end)
+  }
+
+  /** Removes the entries of a message, and moves its undo to the last point that must stay. */
+  #undoEntries(message: Message): void {
+    const kept = message.turn.messages?.undo()
+    if (kept !== undefined) message.committed = message.record = kept.record
   }
 
   async #undo(message: Message, respond: () => UnitAnswer): Promise<TurnResult> {
@@ -181,14 +216,17 @@ export class Commits<Value = unknown> implements TurnState {
     await message.saves
     if (isReadOnly) message.record = this.slot.record()
     // Safety: another branch of the handler, as in a `Promise.all`, may change the state later.
-    let isChanged = (isAsync && !isReadOnly && !hasHooks) || message.record !== this.slot.record()
+    let isChanged = isAsync && !isReadOnly && !hasHooks
     // A state that cannot be serialized has changed too.
     const differs = async () => this.state.differs(isReadOnly)
-    isChanged ||= await differs().catch(() => true)
+    isChanged ||= message.record !== this.slot.record() || (await differs().catch(() => true))
+    this.#undoEntries(message)
+    isChanged ||= message.record !== this.slot.record()
     // What `run` has done during the handler is lost. So it repeats all its unsaved work, as after a crash.
     const repeatsRun = background === 'run' && isAsync && !isReadOnly
     if (isChanged && !this.isDiscarded) this.#discard(repeatsRun ? message.committed : message.record)
-    if (!isReadOnly) turn.drop()
+    if (!isReadOnly) turn.dropHeld()
+    turn.messages?.end(respond)
     return this.#hold(message, respond)
   }
 
@@ -200,7 +238,8 @@ export class Commits<Value = unknown> implements TurnState {
   /** An error waits too, because it can show the changes of earlier messages. */
   #hold(message: Message, respond: () => UnitAnswer): TurnResult {
     this.#running = undefined
-    const isChanged = !this.isDiscarded && message.record !== this.slot.record()
+    const isChanged =
+      !this.isDiscarded && (message.record !== this.slot.record() || message.turn.messages?.hasEntries)
     const saved = this.whenSaved(message.turn, isChanged ? message : undefined)
     return saved === undefined ? respond() : new HeldResponse(saved, respond)
   }
@@ -220,7 +259,13 @@ export class Commits<Value = unknown> implements TurnState {
     if (this.isDiscarded) throw this.#loss?.error ?? discardedError(slot.id)
     message?.beforeSave?.()
     const releaseMessages = message?.turn.messagesSoFar()
-    const captured = andThen(state.capture(true), () => slot.record())
+    let point: Point | undefined
+    const alongside =
+      message &&
+      this.#alongside(message, (stored) => {
+        point = stored
+      })
+    const captured = andThen(state.capture(true, alongside), () => slot.record())
     if (captured instanceof Promise) {
       const capturing = Promise.allSettled([this.#capturing, captured]).then(() => {
         if (this.#capturing === capturing) this.#capturing = undefined
@@ -232,6 +277,7 @@ export class Commits<Value = unknown> implements TurnState {
     // If the write of an earlier message fails, its undo takes this capture back too.
     if (pending !== undefined) await pending
     if (message !== undefined) message.committed = message.record = record
+    if (point !== undefined) point.isSaved = true
     releaseMessages?.()
     return version
   }
@@ -242,9 +288,12 @@ export class Commits<Value = unknown> implements TurnState {
   }
 
   captureSoFar(): NowOrLater<boolean> {
-    const { record, isReadOnly } = this.#running!
+    const message = this.#running!
+    const { turn, record, isReadOnly } = message
     if (!this.rules.autoSave || this.isDiscarded) return false
-    return andThen(this.state.captureTurn(isReadOnly), () => !isReadOnly && record !== this.slot.record())
+    const hasChanges = () =>
+      !isReadOnly && (record !== this.slot.record() || turn.messages?.hasEntries === true)
+    return andThen(this.state.captureTurn(isReadOnly, this.#alongside(message)), hasChanges)
   }
 
   whenSaved(output: Output, changedBy?: Message): Promise<void> | undefined {
@@ -273,9 +322,12 @@ export class Commits<Value = unknown> implements TurnState {
       // A failed write may have reached a disk, so the earlier record is written again.
       if (first !== undefined) {
         this.#loss = { error }
+        this.#undoEntries(first)
+        this.#running?.turn.messages?.undo()
         this.#discard(first.record)
       }
-      for (const output of group.outputs) output.drop()
+      // The entries of all these messages must leave the table before its next write.
+      for (const { outputs } of failed) for (const output of outputs) output.drop()
       throw error
     }
     const done = (earlier?.then(() => saved) ?? saved).then(onSaved, onFailed)

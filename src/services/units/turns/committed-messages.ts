@@ -10,7 +10,7 @@ import type { TurnMessage } from '../../../messaging/turns/running-turn.js'
 import type { DeadLetterReason } from '../../../messaging/types.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
 
-export type TurnRuntime = Pick<ServiceRuntime, 'clock' | 'publish'> &
+export type TurnRuntime = Pick<ServiceRuntime, 'clock' | 'publish' | 'dateMs'> &
   Partial<Pick<ServiceRuntime, 'shutdown'>>
 
 const NOBODY = { uid: NO_UID, nodeId: '', address: { host: '', port: 0 } }

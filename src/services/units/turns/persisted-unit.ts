@@ -8,9 +8,9 @@ import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js
 import { Deferred } from '../../../base/time/deferred.js'
 import { isBytes, notBytes } from '../../../messaging/bytes.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
-import { wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import { wrapHandler } from '../delivery/in-place.js'
 import { type Mailbox, showCertificate } from '../delivery/mailbox.js'
+import type { SingleTable } from '../exactly-once/single-table.js'
 import type { HostOptions } from '../host-options.js'
 import { isCode, unlessFenced } from '../lifecycle/errors.js'
 import { nothingToSave, withReceipt } from '../save.js'
@@ -21,7 +21,14 @@ import { readOnlyTest } from '../state/read-only.js'
 import { SaveGate } from '../state/save-gate.js'
 import type { RunningUnit, SaveState, UnitContext } from '../unit.js'
 import type { UnitService } from '../unit-service.js'
-import { type CommitRules, Commits, discardedError, type InstanceState, type StateRecord } from './commits.js'
+import {
+  type Alongside,
+  type CommitRules,
+  Commits,
+  discardedError,
+  type InstanceState,
+  type StateRecord,
+} from './commits.js'
 import type { Turn } from './turn.js'
 
 export interface UnitState<Value> extends InstanceState<Value> {
@@ -53,23 +60,25 @@ interface Instance<Value> {
 
 export class PersistedUnit<Value> {
   #instance!: Instance<Value>
-  #placeholder: Uint8Array | undefined
   /** Resolves when each `run` so far has ended. */
   #work: Promise<unknown> | undefined
   #isRunWaiting = false
   readonly #failure = new Deferred<never>()
-  readonly #snapshot = { revision: 0, checkpoint: () => wholeCheckpoint(this.record ?? this.#placeholder!) }
   readonly #gate: SaveGate
 
   constructor(
     private readonly definition: UnitDefinition<Value>,
     private readonly units: Pick<UnitService, 'supervisor' | 'faults' | 'runtime'>,
     private readonly context: UnitContext,
-    private record: StateRecord,
+    private readonly table: SingleTable,
     saveState: SaveState,
     private readonly mailbox: Mailbox,
   ) {
-    this.#gate = new SaveGate(this.#snapshot, saveState)
+    this.#gate = new SaveGate(table, saveState)
+  }
+
+  private get record(): StateRecord {
+    return this.table.record
   }
 
   async start(): Promise<RunningUnit> {
@@ -80,6 +89,7 @@ export class PersistedUnit<Value> {
       signal.aborted ? resolve() : whenAborted(signal, resolve),
     )
     return {
+      storage: { entries: this.table, gate: this.#gate },
       handle: hooks.handle && this.#handlerOf(hooks.handle),
       save: async (kind, inTurn) => {
         await inTurn(async () => {
@@ -145,7 +155,7 @@ export class PersistedUnit<Value> {
       },
     }
     const state = await definition.open(slot, context)
-    if (this.record === undefined) this.#placeholder = state.placeholder?.()
+    if (this.record === undefined) this.table.placeholder = state.placeholder?.()
     commits = new Commits(state, slot, definition.rules)
     await definition.start?.(state, context)
     this.#instance = { state, commits, context, isStopped: false }
@@ -217,9 +227,8 @@ export class PersistedUnit<Value> {
   }
 
   #put(record: StateRecord): void {
-    this.record = record
+    this.table.record = record
     this.definition.observe?.(record)
-    this.#snapshot.revision += 1
     this.#gate.changed(this.context.name)
   }
 }
@@ -242,17 +251,19 @@ export class SnapshotState<Value> implements UnitState<Value> {
     return captures ? andThen(this.capture(), () => this.value) : this.value
   }
 
-  capture(): NowOrLater<void> {
+  capture(_isExplicit?: boolean, alongside?: Alongside): NowOrLater<void> {
     const sequence = ++this.#lastRequested
+    const onCaptured = alongside?.()
     return andThen(this.#snapshot(), (bytes) => {
-      if (sequence < this.#lastRecorded) return
-      this.#lastRecorded = sequence
-      if (!isSameState(bytes, this.slot.record())) this.slot.put(new Uint8Array(bytes))
+      const isNew = sequence > this.#lastRecorded && !isSameState(bytes, this.slot.record())
+      this.#lastRecorded = Math.max(sequence, this.#lastRecorded)
+      if (isNew) this.slot.put(new Uint8Array(bytes))
+      onCaptured?.()
     })
   }
 
-  captureTurn(isReadOnly: boolean): NowOrLater<void> {
-    return isReadOnly ? undefined : this.capture()
+  captureTurn(isReadOnly: boolean, alongside?: Alongside): NowOrLater<void> {
+    return isReadOnly ? undefined : this.capture(false, alongside)
   }
 
   differs(isReadOnly: boolean): NowOrLater<boolean> {

@@ -5,7 +5,9 @@
  *   the commits of earlier messages.
  * - A request to a node or a router waits for those earlier commits, and saves nothing.
  * - A request to a unit first saves the changes so far, and releases the messages to that unit. So does a wait for
- *   held messages, such as `drain()`. An undo still takes those changes back.
+ *   held messages, such as `drain()`.
+ *
+ * `TurnMessages` also stores the messages to units that keep receipts, and limits the undo once they have left.
  */
 
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
@@ -14,7 +16,7 @@ import { bindContext } from '../../../base/platform/async-context.js'
 import { andThen, type NowOrLater, whenDone } from '../../../base/platform/now-or-later.js'
 import { TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
 import { isThenable } from '../../../messaging/bytes.js'
-import { about } from '../../../messaging/failures.js'
+import { about, RequestDeclined } from '../../../messaging/failures.js'
 import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import {
   enterTurn,
@@ -28,12 +30,15 @@ import {
   type TurnRequest,
 } from '../../../messaging/turns/running-turn.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
-import { UNIT_LIMITS } from '../limits.js'
+import type { Attempt } from '../exactly-once/attempt.js'
+import type { MessageTable } from '../exactly-once/message-table.js'
 import type { Drain } from '../sharding/handoff-drain.js'
-import type { RefuseLate, UnitContext } from '../unit.js'
+import type { UnitContext } from '../unit.js'
 import type { Addressee } from '../unit-names.js'
-import { CHAIN_HEADER, cycleOf, extendChain, includesAny, linkOf, withoutChain } from './call-chain.js'
+import { CHAIN_HEADER, extendChain, includesAny, lastOf, linkOf, withoutChain } from './call-chain.js'
 import { CommittedMessages, type TurnRuntime } from './committed-messages.js'
+import { type CyclePorts, Cycles } from './cycles.js'
+import { TurnMessages } from './turn-messages.js'
 
 /** What waits for a write. */
 export interface Output {
@@ -52,23 +57,27 @@ export interface TurnState {
 
 /** What the turns of one incarnation of a unit share. */
 export class TurnHost {
-  /** The link of each running turn that has an unanswered request to a unit, by entity. */
-  readonly links = new Map<string | undefined, string>()
   linkCount = 0
   readonly messages: CommittedMessages
+  readonly cycles: Cycles
 
   constructor(
-    readonly context: Pick<UnitContext, 'name' | 'fence'>,
+    readonly context: Pick<UnitContext, 'name' | 'fence' | 'signal'>,
     readonly runtime: TurnRuntime,
     readonly drain: Pick<Drain, 'requestStarted'>,
+    sendProbe: CyclePorts['send'] = () => {},
+    /** Undefined unless the unit is persisted. */
+    readonly table?: MessageTable,
   ) {
+    const { clock, dateMs } = runtime
     this.messages = new CommittedMessages(runtime)
+    this.cycles = new Cycles(context.name, { clock, dateMs, send: sendProbe })
   }
 
   /** Whether a running turn is among the callers of the request that has these headers. */
   awaits(headers: MessageHeaders): boolean {
     const callers = headers[CHAIN_HEADER]
-    return callers !== undefined && includesAny(callers, this.links.values())
+    return callers !== undefined && includesAny(callers, this.cycles.awaiting.values())
   }
 }
 
@@ -87,61 +96,80 @@ export class Turn implements RunningTurn, Output {
   readonly headers: MessageHeaders
   /** The chain that waits for this turn. */
   readonly #callers: string | undefined
-  /** Defined if the recipient's current turn is in that chain. */
-  #cycle: { readonly link: string; readonly error: Error; isRefused: boolean } | undefined
+  /** Undefined until the turn has an entry to store. */
+  messages: TurnMessages | undefined
+  /** Whether it has reached its handler, or was refused before that to end a cycle. */
+  #admission: 'waiting' | 'admitted' | 'refused' = 'waiting'
+  #endWait: (() => void) | undefined
 
   constructor(
     private readonly host: TurnHost,
     headers = NO_HEADERS,
+    attempt?: Attempt,
   ) {
     this.#callers = headers === NO_HEADERS ? undefined : headers[CHAIN_HEADER]
     this.headers = this.#callers === undefined ? headers : withoutChain(headers)
+    if (attempt !== undefined) this.messages = new TurnMessages(this, host.table!, attempt)
   }
 
   get holdsMessages(): boolean {
     return this.#state !== undefined
   }
 
-  /** Names the entity that the message is for, if any. Returns the `refuseLate` for its mailbox. */
-  admit(entity: string | undefined, refuseLate: RefuseLate, signal?: AbortSignal): RefuseLate {
-    this.#entity = entity
-    this.#signal = signal
-    const link = this.#callers && this.host.links.get(entity)
-    const error = link && cycleOf(this.#callers!, link, this.#addressee)
-    return error ? this.#suspect(link, error, refuseLate) : refuseLate
+  /** A singleton or job counts as one entity, whose id is its name. */
+  get entityId(): string {
+    return this.#entity ?? this.host.context.name
   }
 
-  #suspect(link: string, error: Error, refuseLate: RefuseLate): RefuseLate {
-    const cycle = { link, error, isRefused: false }
-    this.#cycle = cycle
-    const refuse = () => {
-      if (cycle.isRefused) throw error
-      refuseLate()
-    }
-    return Object.assign(refuse, refuseLate)
+  get isStopping(): boolean {
+    return (this.#signal ?? this.host.context.signal).aborted
+  }
+
+  /** Names the entity that the message is for. */
+  address(entity: string, signal: AbortSignal): void {
+    this.#entity = entity
+    this.#signal = signal
+  }
+
+  /** Call it just before the handler. Throws `RequestDeclined` if that must not run. */
+  admit(isReadOnly: boolean): void {
+    if (this.#admission === 'refused') throw new RequestDeclined()
+    this.#admission = 'admitted'
+    this.#endWait?.()
+    this.messages?.attempt?.admit(isReadOnly)
   }
 
   /** `queued` is the result of the mailbox. It fails if the turn ahead keeps waiting for this one. */
   unlessCycle<T>(queued: NowOrLater<T>): NowOrLater<T> {
-    return this.#cycle === undefined ? queued : this.#afterGrace(queued)
+    const mayWait = this.#callers !== undefined && this.#admission === 'waiting' && queued instanceof Promise
+    return mayWait ? this.#watchWait(queued) : queued
   }
 
-  #afterGrace<T>(queued: NowOrLater<T>): Promise<T> {
-    const [cycle, { links, runtime }] = [this.#cycle!, this.host]
+  #watchWait<T>(queued: Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
-      const timer = runtime.clock.schedule(UNIT_LIMITS.cycleGraceMs, () => {
-        cycle.isRefused = links.get(this.#entity) === cycle.link
-        if (cycle.isRefused) reject(cycle.error)
+      const endWait = this.host.cycles.add(this.#entity, lastOf(this.#callers!), (error) => {
+        this.#admission = 'refused'
+        endWait()
+        reject(error)
       })
-      void Promise.resolve(queued)
-        .then(resolve, reject)
-        .then(() => timer.cancel())
+      this.#endWait = endWait
+      void queued.then(resolve, reject).then(endWait)
     })
+  }
+
+  /** Returns undefined if a message through `post` to this recipient is not stored. */
+  messagesTo(post: unknown, to: Addressee): TurnMessages | undefined {
+    const { table } = this.host
+    const mayStore = this.isRunning && this.#state !== undefined && !this.#isReadOnly && table?.keepsReceipts
+    if (!mayStore || post !== table.exchange.post || !table.exchange.stores(to)) return undefined
+    this.messages ??= new TurnMessages(this, table)
+    return this.messages
   }
 
   /** Runs a handler whose unit has no state to save. */
   run<T>(handler: () => NowOrLater<T>): NowOrLater<T> {
     let result: NowOrLater<T>
+    this.admit(false)
     try {
       result = this.begin(handler)
     } catch (error) {
@@ -182,7 +210,8 @@ export class Turn implements RunningTurn, Output {
 
   /** The turn no longer waits for the requests that it has made so far. */
   #unlink(calls: Calls): void {
-    if (this.host.links.get(this.#entity) === calls.link) this.host.links.delete(this.#entity)
+    const { awaiting } = this.host.cycles
+    if (awaiting.get(this.#entity)?.link === calls.link) awaiting.delete(this.#entity)
     calls.link = undefined
   }
 
@@ -192,20 +221,31 @@ export class Turn implements RunningTurn, Output {
     this.isUndone = true
   }
 
-  release(isTaken: (message: HeldMessage) => boolean = all): void {
+  release(): void {
+    this.#release(all)
+    this.messages?.settle()
+  }
+
+  #release(isTaken: (message: HeldMessage) => boolean): void {
     if (this.#calls !== undefined)
       for (const message of this.#calls.take(isTaken)) this.host.messages.send(message)
   }
 
   drop(): void {
     this.undo()
+    this.messages?.undo()
+    this.messages?.settle()
+    this.dropHeld()
+  }
+
+  dropHeld(): void {
     for (const message of this.#calls?.take(all) ?? []) this.host.messages.report(message, 'undone')
   }
 
   /** Returns a function that releases the messages so far, or only those to one recipient. */
   messagesSoFar(to?: unknown): () => void {
     const count = this.#calls?.count ?? 0
-    return () => this.release((one) => one.number <= count && (to === undefined || one.to === to))
+    return () => this.#release((one) => one.number <= count && (to === undefined || one.to === to))
   }
 
   hold(message: TurnMessage): void {
@@ -227,6 +267,7 @@ export class Turn implements RunningTurn, Output {
   }
 
   request<T>(request: TurnRequest<T>): Promise<T> {
+    const calls = this.#ownCalls
     const response =
       this.#state === undefined ? this.#call(request.start) : this.#afterSave(request, this.#state)
     // With that signal, the handler has chosen that its request fails in a handover.
@@ -234,10 +275,10 @@ export class Turn implements RunningTurn, Output {
       request.signal !== undefined && request.signal === this.#signal
         ? undefined
         : this.host.drain.requestStarted()
-    const calls = this.#ownCalls
-    calls.open += 1
+    calls.requests.add(request)
     const result = response.finally(() => {
-      if (--calls.open === 0) this.#unlink(calls)
+      calls.requests.delete(request)
+      if (calls.requests.size === 0) this.#unlink(calls)
       onSettled?.()
       // The handler may have thrown before it could await the response.
       if (this.isUndone) result.catch(() => {})
@@ -304,8 +345,11 @@ export class Turn implements RunningTurn, Output {
 
   chainHeader(): Readonly<Record<string, string>> {
     const [calls, { host }] = [this.#ownCalls, this]
-    calls.link ??= linkOf(this.#addressee, host.context.fence, ++host.linkCount)
-    host.links.set(this.#entity, calls.link)
+    if (calls.link === undefined) {
+      calls.link = linkOf(this.#addressee, host.context.fence, ++host.linkCount)
+      const caller = this.#callers && lastOf(this.#callers)
+      host.cycles.awaiting.set(this.#entity, { link: calls.link, caller, requests: calls.requests })
+    }
     return { [CHAIN_HEADER]: extendChain(this.#callers, calls.link) }
   }
 
@@ -341,7 +385,7 @@ class Calls {
   /** What `held` has for each recipient. */
   amounts: Map<unknown, HeldAmount> | undefined
   /** The requests that have no response yet. */
-  open = 0
+  readonly requests = new Set<TurnRequest<unknown>>()
   link: string | undefined
   onEnd: (() => void) | undefined
 

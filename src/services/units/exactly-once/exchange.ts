@@ -1,0 +1,187 @@
+/** What the message tables of one node share, and the commands that they send to those of other units. */
+import type { Uid } from '../../../base/address.js'
+import { isSkeinError } from '../../../base/errors.js'
+import { inCleanContext } from '../../../base/platform/async-context.js'
+import type { ShellClock } from '../../../base/time/clock.js'
+import { waitAtMost } from '../../../base/time/delays.js'
+import { internal } from '../../../cluster/events/hub.js'
+import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
+import { memberByUid } from '../../../membership/model/member-index.js'
+import type { MessageType } from '../../../messaging/codecs/message-type.js'
+import * as json from '../../../wire/json.js'
+import type { WorkPermit } from '../../coordination/permit.js'
+import type { Directory, DirectoryRecord } from '../../directory/directory.js'
+import { unitLabel } from '../delivery/call-labels.js'
+import { keepsReceiptsIn, locate, ownerOf, UNIT_PREFIX } from '../delivery/locate.js'
+import type { UnitMessages } from '../delivery/unit-proxy.js'
+import type { UnitSupervisor } from '../lifecycle/supervisor.js'
+import type { FaultTracker } from '../operator/fault-tracker.js'
+import type { UnitDate } from '../sharding/alarms.js'
+import { PROBE, type Probe } from '../turns/cycles.js'
+import { type Addressee, pathOf } from '../unit-names.js'
+import { Cuts } from './cuts.js'
+import { FLOOR, type Floor, OUTCOMES, type Outcome } from './entries.js'
+import { ONCE_LIMITS } from './limits.js'
+
+const TOPIC = 'skein:unit-exchange'
+
+type Command =
+  | { readonly type: 'floor'; readonly to: string }
+  | { readonly type: 'outcome'; readonly from: string; readonly number: string; readonly closes: boolean }
+  | { readonly type: 'probe'; readonly probe: Probe }
+
+interface Reply {
+  /** E13. */
+  readonly cut: number
+  readonly floor?: Floor | undefined
+  readonly outcome?: Outcome | 'none' | undefined
+}
+
+const REQUEST = json.object({
+  unit: json.text,
+  command: json.variants<Command>({
+    floor: { to: json.text },
+    outcome: { from: json.text, number: json.text, closes: json.flag },
+    probe: { probe: PROBE },
+  }),
+})
+const REPLY = json.object<Reply>({
+  cut: json.count,
+  floor: json.optional(FLOOR),
+  outcome: json.optional(json.oneOf(...OUTCOMES, 'none')),
+})
+
+export interface ExchangeParts {
+  readonly runtime: ServiceRuntime
+  readonly directory: Directory
+  readonly permit: Pick<WorkPermit, 'isValid'>
+  readonly faults: FaultTracker
+  readonly date: UnitDate
+  readonly messageBytesMax: number
+  readonly supervisors: ReadonlyMap<string, UnitSupervisor>
+  post(): UnitMessages
+}
+
+export class Exchange {
+  readonly cuts = new Cuts()
+  readonly clock: ShellClock
+  readonly random: () => number
+  readonly permit: ExchangeParts['permit']
+  readonly faults: FaultTracker
+  readonly date: UnitDate
+  readonly messageBytesMax: number
+  /** True once a unit of this node has had a stored message or a receipt. */
+  isUsed = false
+  /** E8: the units and message types whose handlers are known not to be read-only. */
+  readonly #writers = new Set<string>()
+  /** The members that know no stamps. Some may have left. */
+  readonly #unmarked = new Set<Uid>()
+  #suspects: Promise<unknown> = Promise.resolve()
+
+  constructor(private readonly parts: ExchangeParts) {
+    const { cluster, clock, random } = parts.runtime
+    this.clock = clock
+    this.random = random
+    this.permit = parts.permit
+    this.faults = parts.faults
+    this.date = parts.date
+    this.messageBytesMax = parts.messageBytesMax
+    cluster.handle(TOPIC, async (bytes, { from }) => {
+      const request = memberByUid(cluster.state.members, from.uid) && json.decode(REQUEST, bytes)
+      const reply = request && (await this.#execute(request.unit, request.command))
+      return reply && json.encode(REPLY, { ...reply, cut: this.cuts.number })
+    })
+    for (const type of ['memberJoined', 'memberUp'] as const)
+      cluster.on(
+        type,
+        internal<typeof type>(({ member }) => void (this.isUsed && this.#meet(member.uid))),
+      )
+  }
+
+  get post(): UnitMessages {
+    return this.parts.post()
+  }
+
+  /** E16: a member that knows no stamps could take over any unit, and would not send its stored messages. */
+  get isMixed(): boolean {
+    for (const uid of this.#unmarked) {
+      if (memberByUid(this.parts.runtime.cluster.state.members, uid) !== undefined) return true
+      this.#unmarked.delete(uid)
+    }
+    return false
+  }
+
+  /** Call it with each directory record of a unit. */
+  noteOwner(record: DirectoryRecord): void {
+    const owner = keepsReceiptsIn(record) === undefined ? ownerOf(record) : undefined
+    if (owner !== undefined) this.#unmarked.add(owner.uid)
+  }
+
+  /** Whether a handler's message to this unit is stored. */
+  stores({ unit }: Addressee): boolean {
+    return !this.isMixed && keepsReceiptsIn(this.parts.directory.get(UNIT_PREFIX + unit)) !== false
+  }
+
+  noteWriter({ unit }: Addressee, type: MessageType | undefined): void {
+    this.#writers.add(`${unitLabel(unit)}\0${type?.topic}`)
+  }
+
+  /** Only the handler of a message type can be read-only. */
+  mayBeReadOnly({ unit }: Addressee, type: MessageType | undefined): boolean {
+    return type !== undefined && !this.#writers.has(`${unitLabel(unit)}\0${type.topic}`)
+  }
+
+  /** Resolves with undefined if the unit's owner cannot answer now. */
+  async ask(unit: string, command: Command): Promise<Reply | undefined> {
+    const { cluster } = this.parts.runtime
+    const { isAvailable, uid } = locate(this.parts.directory.get(UNIT_PREFIX + unit), cluster.state)
+    if (!isAvailable) return undefined
+    const request = json.encode(REQUEST, { unit, command })
+    const asked = inCleanContext(() =>
+      cluster.request({ uid }, TOPIC, request, { timeoutMs: ONCE_LIMITS.commandMs }),
+    )
+    const reply = json.decode(REPLY, await asked.catch(() => ''))
+    if (reply !== undefined) this.cuts.advance(reply.cut)
+    return reply
+  }
+
+  /** Resolves when the earlier suspects of `CrashGuard` have had their turn. The next one then waits for `ended`. */
+  afterSuspects(ended: Promise<void>): Promise<unknown> {
+    const earlier = this.#suspects
+    this.#suspects = earlier.then(() => waitAtMost(ended, this.clock, ONCE_LIMITS.suspectMs))
+    return earlier
+  }
+
+  reportCrashes(unit: string, entity: string | undefined, why: string): void {
+    if (this.faults.has('crash', unit, entity)) return
+    const path = pathOf({ unit, entity })
+    const error = new Error(`${path} backs off: ${why}`)
+    this.faults.failed('crash', unit, entity, error)
+    this.parts.runtime.publish({ type: 'unitFailed', unit: path, error })
+  }
+
+  async #execute(unit: string, command: Command): Promise<Omit<Reply, 'cut'> | undefined> {
+    const turns = this.parts.supervisors.get(unit)?.turns
+    if (command.type === 'probe') return void turns?.cycles.receive(command.probe)
+    const table = turns?.table
+    if (table === undefined) return undefined
+    const reply =
+      command.type === 'floor'
+        ? { floor: table.outbox.floorFor(command.to) }
+        : { outcome: await table.inbox.outcomeOf(command.from, command.number, command.closes) }
+    return table.saved().then(
+      () => reply,
+      () => undefined,
+    )
+  }
+
+  /** The directory shows such a member only once it owns a unit, which may have stored messages. */
+  async #meet(uid: Uid): Promise<void> {
+    const error = await this.parts.runtime.cluster.request({ uid }, TOPIC, '').catch((error) => error)
+    if (!isSkeinError(error, 'ERR_SKEIN_NO_HANDLER')) return
+    this.#unmarked.add(uid)
+    // A singleton or job must be rid of its receipts before it moves there.
+    for (const { turns } of this.parts.supervisors.values())
+      if (turns?.table?.isShard === false) void turns.table.inbox.collect()
+  }
+}

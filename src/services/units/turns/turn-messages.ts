@@ -1,0 +1,238 @@
+/**
+ * The entries that one turn adds to its unit's table: its outgoing messages, and the receipt of its own message. They
+ * enter the table with a capture of the state, and an undo removes them together (E2).
+ *
+ * Each such capture is a *point*. An undo returns to the last point that another unit may have acted on, or that
+ * `save()` has stored (E8). The result is what a crash at that point would have left.
+ */
+import { SkeinError } from '../../../base/errors.js'
+import { currentContext } from '../../../base/platform/async-context.js'
+import { Deferred } from '../../../base/time/deferred.js'
+import type { Payload } from '../../../messaging/bytes.js'
+import type { MessageType } from '../../../messaging/codecs/message-type.js'
+import { about } from '../../../messaging/failures.js'
+import { outsideTurns } from '../../../messaging/turns/running-turn.js'
+import type { Recipient } from '../delivery/pending-message.js'
+import type { ReadOptions } from '../delivery/unit.js'
+import type { Attempt } from '../exactly-once/attempt.js'
+import type { MessageTable } from '../exactly-once/message-table.js'
+import { Outgoing, type RequestLimits, type Stage } from '../exactly-once/outbox.js'
+import type { UnitAnswer } from '../unit.js'
+import { topicOf } from '../unit-names.js'
+import type { StateRecord } from './commits.js'
+import type { Turn } from './turn.js'
+
+export interface Point {
+  readonly record: StateRecord
+  /** Releases the messages that the handler had sent by then. */
+  readonly release: () => void
+  isSaved: boolean
+}
+
+interface Item {
+  readonly message: Outgoing
+  /** The index of the point that has stored it. */
+  storedAt: number
+  /** That of the point that has deleted it, after its handler had seen it fail. */
+  droppedAt: number
+  /** For a request: it may change its recipient. */
+  isWrite: boolean
+}
+
+const NEVER = Number.POSITIVE_INFINITY
+const ACTED: readonly Stage[] = ['due', 'sent', 'awaited', 'done']
+
+export class TurnMessages {
+  readonly #items: Item[] = []
+  /** The items before this index are past a point. */
+  #passed = 0
+  /** The failed requests that the next point deletes. */
+  readonly #failed: Item[] = []
+  readonly #points: Point[] = []
+  #lastRequests: Map<string, Item> | undefined
+  /** Resolves when the last write of the turn has succeeded or failed. */
+  #settled: Deferred<void> | undefined
+  /** Defined after an undo. */
+  #undone: { readonly kept: Point | undefined } | undefined
+  #hasEnded = false
+
+  constructor(
+    private readonly turn: Turn,
+    private readonly table: MessageTable,
+    readonly attempt?: Attempt,
+  ) {}
+
+  get hasEntries(): boolean {
+    return this.#passed > 0 || this.attempt?.isStored === true
+  }
+
+  send(to: Recipient, type: MessageType | undefined, payload: Payload, options: ReadOptions): void {
+    const item = this.#itemOf(to, type, payload, options, false)
+    const { message } = item
+    const send = () => {
+      message.context = currentContext()
+      this.table.outbox.release(message)
+    }
+    this.turn.hold({ to: topicOf(to), topic: type?.topic ?? topicOf(to), bytes: message.bytes, send })
+    this.#items.push(item)
+  }
+
+  /** `signal` is the one that the handler has passed. */
+  async request(
+    to: Recipient,
+    type: MessageType | undefined,
+    payload: Payload,
+    options: ReadOptions,
+    signal: AbortSignal | undefined,
+  ): Promise<Uint8Array> {
+    const { turn, table } = this
+    const { outbox, exchange } = table
+    const item = this.#itemOf(to, type, payload, options, true)
+    const [{ message }, path] = [item, topicOf(to)]
+    const deadlineMs = exchange.clock.nowMs() + options.timeoutMs
+    const limits = (): RequestLimits => {
+      const timeoutMs = Math.max(1, Math.floor(deadlineMs - exchange.clock.nowMs()))
+      return { timeoutMs, signal: options.signal, headers: options.headers, idempotent: options.idempotent }
+    }
+    const common = { topic: type?.topic ?? path, addressee: to, signal, limits }
+    this.#lastRequests ??= new Map()
+    this.#settled ??= new Deferred()
+    const earlier = this.#lastRequests.get(path)
+    // A read must not overtake a write of the same handler.
+    const followsWrite = () =>
+      earlier?.isWrite === true && ['held', 'awaited'].includes(earlier.message.stage)
+    this.#lastRequests.set(path, item)
+    this.#items.push(item)
+    try {
+      const isFirst = !followsWrite() && turn.heldFor(path) === undefined
+      if (isFirst && message.key === undefined && exchange.mayBeReadOnly(to, type)) {
+        const response = await turn.request({ ...common, start: () => outbox.ask(message, limits()) })
+        if (response !== undefined && !followsWrite()) {
+          message.stage = 'plain'
+          outbox.remove(message)
+          return response
+        }
+      }
+      item.isWrite = true
+      message.context = outsideTurns(currentContext)
+      const start = () => outbox.request(message, limits())
+      if (turn.isRunning) return await turn.request({ ...common, to: path, start })
+      await this.#settled.promise
+      if (message.number !== '') return await start()
+      const why = `${JSON.stringify(common.topic)} was not sent, because the changes of its handler were undone`
+      throw about(new SkeinError('ERR_SKEIN_ABORTED', why), undefined, common.topic, false)
+    } catch (error) {
+      if (message.stage === 'held' || message.stage === 'failed') this.#onFailed(item)
+      throw error
+    }
+  }
+
+  /** Call it as the state is serialized. Call the result with the record, in the step that stores that record. */
+  mark(): (record: StateRecord) => Point | undefined {
+    const { outbox } = this.table
+    const [count, failed, release] = [this.#items.length, this.#failed.slice(), this.turn.messagesSoFar()]
+    return (record) => {
+      if (this.#hasEnded || this.#undone !== undefined) return undefined
+      const index = this.#points.push({ record, release, isSaved: false }) - 1
+      for (const item of failed) {
+        item.droppedAt = Math.min(item.droppedAt, index)
+        outbox.remove(item.message, item.message.head.sender)
+      }
+      for (; this.#passed < count; this.#passed += 1) {
+        const item = this.#items[this.#passed]!
+        if (item.message.stage !== 'held') continue
+        item.storedAt = index
+        outbox.store(item.message)
+      }
+      if (this.turn.isRunning) this.attempt?.begin()
+      return this.#points[index]
+    }
+  }
+
+  /** Stores the outcome. `respond` returns the answer, or throws. `isChanged`: the state has changed regardless. */
+  end(respond: () => UnitAnswer, isChanged = false): void {
+    if (this.#hasEnded) return
+    this.#hasEnded = true
+    // The handler has not lived to see these failures at a point.
+    if (this.#undone === undefined) for (const { message } of this.#failed) this.table.outbox.remove(message)
+    let answer: UnitAnswer
+    try {
+      answer = respond()
+    } catch (error) {
+      const isKept = this.#undone
+        ? this.#undone.kept !== undefined
+        : isChanged || this.#passed > 0 || this.#points.some(({ isSaved }) => isSaved)
+      return isKept ? this.attempt?.begin() : this.attempt?.fail(error, this.turn.isStopping)
+    }
+    if (this.#undone === undefined) this.attempt?.succeed(answer)
+  }
+
+  /** Removes the entries after the point that must stay, and returns that point. Put its record back in the same step. */
+  undo(): Point | undefined {
+    const { outbox } = this.table
+    if (this.#undone === undefined) {
+      let index = this.#points.findLastIndex(({ isSaved }) => isSaved)
+      for (const { message, storedAt } of this.#items)
+        if (ACTED.includes(message.stage)) index = Math.max(index, storedAt)
+      this.#undone = { kept: this.#points[index] }
+      for (const { message, storedAt, droppedAt } of this.#items)
+        if (storedAt > index) outbox.remove(message, message.head.sender)
+        else if (message.stage === 'failed' && droppedAt > index) this.#sendAgain(message)
+      this.#undone.kept?.release()
+    }
+    if (this.#undone.kept === undefined) this.attempt?.clear()
+    else this.attempt?.begin()
+    return this.#undone.kept
+  }
+
+  /** The last write of the turn has succeeded or failed. */
+  settle(): void {
+    this.#settled?.resolve()
+  }
+
+  #itemOf(
+    to: Recipient,
+    type: MessageType | undefined,
+    payload: Payload,
+    options: ReadOptions,
+    isRequest: boolean,
+  ) {
+    const { exchange, outbox } = this.table
+    const { unit, entity } = to
+    const { headers, key } = options
+    const atMs = exchange.date.nowMs()
+    const head = {
+      sender: this.turn.entityId,
+      unit,
+      entity,
+      headers,
+      key,
+      isRequest: isRequest || undefined,
+      atMs,
+    }
+    const message = new Outgoing(head, to, type, payload)
+    const refusal = outbox.refusalOf(message)
+    if (refusal !== undefined) throw about(refusal, undefined, type?.topic ?? topicOf(to), false)
+    return { message, storedAt: NEVER, droppedAt: NEVER, isWrite: false }
+  }
+
+  /** The request stays in the table as long as the stored state is from before its failure. */
+  #onFailed(item: Item): void {
+    const { message } = item
+    message.stage = 'failed'
+    this.table.outbox.leaveChannel(message)
+    if (message.number === '') return
+    if (this.#undone !== undefined) this.#sendAgain(message)
+    else if (this.#hasEnded) this.table.outbox.remove(message)
+    else this.#failed.push(item)
+  }
+
+  /** Nobody waits for it now. It gets a new number, because a floor may cover the old one. */
+  #sendAgain(failed: Outgoing): void {
+    const { outbox } = this.table
+    const message = new Outgoing(failed.head, failed.to, failed.type, failed.payload)
+    outbox.remove(failed)
+    outbox.store(message)
+    outbox.releaseOnceSaved(message)
+  }
+}
