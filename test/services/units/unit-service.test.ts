@@ -101,6 +101,7 @@ describe('the fencing token of a unit', () => {
     const { node, store } = await assigned()
     expect(node.directory.get('unit/job')?.value).toEqual({
       tenure: 1,
+      receipts: false,
       nodeId: 'b',
       uid: uidOf('b'),
       fence: fencingToken(1, 2) - 1,

@@ -188,16 +188,21 @@ async function stamped(
   call: Call,
   messages: Turn['messages'],
 ): Promise<unknown> {
-  const [type, payload] = encoded(call)
-  const [, , given] = call
-  const response = await (messages?.request(
-    to,
-    type,
-    payload,
-    readOptions(given, type, to, false),
-    given?.signal,
-  ) ?? delivery.request(to, type, payload, given))
-  return type === undefined ? response : readAnswer(type, response)
+  const [topic, , given] = call
+  let response: Uint8Array
+  try {
+    const [type, payload] = encoded(call)
+    response = await (messages?.request(
+      to,
+      type,
+      payload,
+      readOptions(given, type, to, false),
+      given?.signal,
+    ) ?? delivery.request(to, type, payload, given))
+  } catch (error) {
+    throw about(error, undefined, typeof topic === 'string' ? topic : topic.topic, false)
+  }
+  return typeof topic === 'string' ? response : readAnswer(typeOf(topic), response)
 }
 
 /** A query to a shard changes nothing. The turn may belong to another copy of the package. */
@@ -209,12 +214,8 @@ function storedMessages(turn: RunningTurn, delivery: Delivery, to: Recipient): T
 /** The payload does not refer to the caller's memory. */
 function encoded([topic, value]: Call): [type: MessageType | undefined, payload: Payload] {
   const type = typeof topic === 'string' ? undefined : typeOf(topic)
-  try {
-    const payload = type === undefined ? bytesFor(topic as string, value) : payloadOf(type.input, value)
-    return [type, typeof payload === 'string' ? payload : new Uint8Array(payload)]
-  } catch (error) {
-    throw about(error, undefined, type?.topic ?? (topic as string), false)
-  }
+  const payload = type === undefined ? bytesFor(topic as string, value) : payloadOf(type.input, value)
+  return [type, typeof payload === 'string' ? payload : new Uint8Array(payload)]
 }
 
 /** Selects the overload. Any other value is validated as a payload. */

@@ -340,9 +340,10 @@ export class Outbox {
     const { post } = this.table.exchange
     message.stage = 'plain'
     this.remove(message)
-    // If the unit has stopped first, the stored table may still have the message.
-    if (!(await this.table.untilSaved()))
-      throw new SkeinError('ERR_SKEIN_FENCED', `${this.table.unit.name} has stopped on this node`)
+    if (!(await this.table.untilSaved())) {
+      const why = `${this.table.unit.name} has stopped on this node; its next owner may send the message`
+      throw Object.assign(new SkeinError('ERR_SKEIN_FENCED', why), { maybeHandled: true })
+    }
     const response = post.request(to, type, payload, {
       headers: head.headers,
       ...limits,

@@ -37,6 +37,8 @@ interface Item {
   droppedAt: number
   /** For a request: it may change its recipient. */
   isWrite: boolean
+  /** Settles once that is known. */
+  asked?: Promise<Uint8Array | undefined>
 }
 
 const NEVER = Number.POSITIVE_INFINITY
@@ -103,17 +105,24 @@ export class TurnMessages {
       earlier?.isWrite === true && ['held', 'awaited'].includes(earlier.message.stage)
     this.#lastRequests.set(path, item)
     this.#items.push(item)
+    const ask = async () => {
+      const response = await turn.request({ ...common, start: () => outbox.ask(message, limits()) })
+      await earlier?.asked?.catch(() => {})
+      item.isWrite = response === undefined || followsWrite()
+      return response
+    }
     try {
-      const isFirst = !followsWrite() && turn.heldFor(path) === undefined
-      if (isFirst && message.key === undefined && exchange.mayBeReadOnly(to, type)) {
-        const response = await turn.request({ ...common, start: () => outbox.ask(message, limits()) })
-        if (response !== undefined && !followsWrite()) {
+      const isBehind = followsWrite() || turn.heldFor(path) !== undefined
+      item.isWrite = isBehind || message.key !== undefined || !exchange.mayBeReadOnly(to, type)
+      if (!item.isWrite) {
+        item.asked = ask()
+        const response = await item.asked
+        if (!item.isWrite) {
           message.stage = 'plain'
           outbox.remove(message)
-          return response
+          return response!
         }
       }
-      item.isWrite = true
       message.context = outsideTurns(currentContext)
       const start = () => outbox.request(message, limits())
       if (turn.isRunning) return await turn.request({ ...common, to: path, start })

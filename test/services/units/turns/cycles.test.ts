@@ -50,14 +50,16 @@ it.each([
   const { test, begin, call } = await app({ state: { n: 0 } })
   await call(async () => {}, 'ben')
   let back: Promise<unknown> | undefined
+  let there: Promise<unknown> | undefined
   await call(async () => {
-    const there = begin(async () => {
+    there = begin(async () => {
       back = begin((state) => ++state.n)
       if (!isAwaited) await back
     }, 'ben')
     if (isAwaited) await there
     await test.sleep(workMs)
   })
+  await test.advanceUntil(there!)
   expect(await test.advanceUntil(back!)).toBe(1)
 })
 

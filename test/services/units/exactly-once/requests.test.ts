@@ -1,0 +1,145 @@
+/** A handler's request to a unit (E8), and the undo after it. */
+import { expect, it } from 'vitest'
+import { add, fail, type Handler, never, note, wallets } from './wallets.js'
+
+type All = Awaited<ReturnType<typeof wallets>>
+
+/** Debits 10 cents, and awaits the recipient's handler. */
+const pay = ({ request }: All, wallet: { cents: number }, to: string, handler: Handler = add(10)) => {
+  wallet.cents -= 10
+  return request(to, handler)
+}
+
+const PROGRAMS: Record<string, [(all: All) => Handler, number[]]> = {
+  'returns to a request that was handled': [
+    (all) => async (wallet) => {
+      await pay(all, wallet, 'ben')
+      wallet.cents = 0
+      fail()
+    },
+    [90, 110, 100],
+  ],
+  'undoes everything if the request has failed': [
+    (all) => async (wallet) => {
+      all.send('bank', add(1))
+      await pay(all, wallet, 'ben', fail)
+    },
+    [100, 100, 100],
+  ],
+  'undoes a failed request after a handled one': [
+    (all) => async (wallet) => {
+      await pay(all, wallet, 'ben')
+      await pay(all, wallet, 'bank', fail)
+    },
+    [90, 110, 100],
+  ],
+  'keeps the sends before a handled request, and drops those after it': [
+    (all) => async (wallet) => {
+      all.send('bank', add(1))
+      await pay(all, wallet, 'ben')
+      all.send('bank', add(2))
+      fail()
+    },
+    [90, 110, 101],
+  ],
+  'keeps a request whose recipient has passed it on before it threw': [
+    (all) => (wallet) => pay(all, wallet, 'ben', async () => [await all.request('bank', add(10)), fail()]),
+    [90, 100, 110],
+  ],
+  'sends a failed request again if a handled one has saved its debit': [
+    (all) => (wallet) => {
+      let runs = 0
+      const once: Handler = (other) => (++runs === 1 ? fail() : add(10)(other))
+      return Promise.all([pay(all, wallet, 'ben', once), pay(all, wallet, 'bank')])
+    },
+    [80, 110, 110],
+  ],
+  'undoes everything before a read-only request': [
+    (all) => async (wallet) => {
+      wallet.cents = 0
+      await all.peek('ben', () => {})
+      fail()
+    },
+    [100, 100, 100],
+  ],
+}
+
+it.each(
+  Object.keys(PROGRAMS).flatMap((name) => [
+    [name, 'anna'],
+    [name, 'vault'],
+  ]),
+)('a throw %s, in %s', async (name, from) => {
+  const all = await wallets()
+  const [program, expected] = PROGRAMS[name]!
+  await expect(all.call(from, program(all))).rejects.toThrow('the bug')
+  await all.test.advance(30_000)
+  expect(await all.cents(from, 'ben', 'bank')).toEqual(expected)
+  expect(await all.storedKinds()).not.toMatch(/[or]/)
+})
+
+it('is handled after its timeout, and its debit stays', async () => {
+  const { test, call, request, cents } = await wallets()
+  await call('anna', () => request('ben', add(0)))
+  void request('ben', () => test.sleep(5000))
+  const late = call('anna', (wallet) => add(-10)(wallet) && request('ben', add(10), { timeoutMs: 1000 }))
+  await expect(late).rejects.toMatchObject({ cause: { code: 'ERR_SKEIN_TIMEOUT' } })
+  await test.advance(10_000)
+  expect(await cents('anna', 'ben')).toEqual([90, 110])
+})
+
+it('is handled after a crash of its sender, and a read-only one saves nothing', async () => {
+  const all = await wallets()
+  let runs = 0
+  all
+    .request('anna', (wallet) =>
+      pay(all, wallet, 'ben', (other) => (++runs === 1 ? never() : add(10)(other))),
+    )
+    .catch(() => {})
+  all.request('bank', (wallet) => add(-10)(wallet) && all.peek('carl', never)).catch(() => {})
+  await all.test.advance(3000)
+  await all.restart()
+  await all.test.advance(5000)
+  expect(await all.cents('anna', 'ben', 'bank')).toEqual([90, 110, 100])
+})
+
+it('is dropped with a handler that has caught its failure', async () => {
+  const all = await wallets()
+  let runs = 0
+  await all.call('anna', (wallet) =>
+    pay(all, wallet, 'ben', () => [runs++, fail()]).catch(() => add(10)(wallet)),
+  )
+  await all.restart()
+  await all.test.advance(30_000)
+  expect([runs, await all.cents('anna', 'ben')]).toEqual([1, [100, 100]])
+})
+
+it('keeps the order of its handler, also at the first use of each type', async () => {
+  const { call, request, send, peek, read, test } = await wallets()
+  const seen = await call('anna', async () => {
+    const answers = [request('ben', note(1)), peek('ben', ({ log }) => log)]
+    send('ben', note(2))
+    return (await Promise.all([...answers, request('ben', note(3))]))[1]
+  })
+  await test.advance(1000)
+  expect([seen, (await read('ben')).log]).toEqual([[1], [1, 2, 3]])
+})
+
+it('ends a cycle of separate calls within a second, and undoes the refused one', async () => {
+  const all = await wallets()
+  const ids = ['anna', 'bank', 'ben']
+  const round = () =>
+    Promise.allSettled(
+      ids.map((id, at) =>
+        all.request(id, (wallet) => all.test.sleep(50).then(() => pay(all, wallet, ids[(at + 1) % 3]!))),
+      ),
+    )
+  await all.cents(...ids)
+  // The second round knows that the handler writes.
+  for (let rounds = 0; rounds < 2; rounds += 1) {
+    const outcomes = await all.test.advanceUntil(round(), { timeoutMs: 1000 })
+    const errors = outcomes.flatMap((one) => (one.status === 'rejected' ? one.reason.message : []))
+    expect(errors).toEqual([expect.stringMatching(/in the cycle (\S+) -> \S+ -> \S+ -> \1\./)])
+    expect((await all.cents(...ids)).reduce((a, b) => a + b)).toBe(300)
+  }
+})
