@@ -3,7 +3,7 @@
  * previous status. A removal noted in the lease of `leaseMajority` is exempt.
  *
  * A partial step may leave out the voters that the leader finds unreachable. It must then satisfy Q1 and Q7, or M2
- * (docs/internals/membership-protocol.md).
+ * (docs/internals/membership-protocol.md). A leaver that has never voted needs no step under J2.
  */
 
 import type { Uid } from '../../../base/address.js'
@@ -77,7 +77,7 @@ export class LeaderActsOnAgreement implements Rule {
     const isUnaware = ({ uid }: Member) =>
       uid !== member.uid && uid !== node.uid && this.isUnaware(uid, member, needed)
     const unaware = votersOf(before, after).filter(isUnaware)
-    if (unaware.length === 0) return
+    if (unaware.length === 0 || this.releasesNonVoter(step, member)) return
     const reachable = unaware.find(({ uid }) => !node.machine.foundUnreachable(uid))
     const why =
       reachable === undefined ? this.whyNotPartial(step, member, isUnaware) : 'it is not unreachable'
@@ -101,6 +101,21 @@ export class LeaderActsOnAgreement implements Rule {
     return !other.state.quarantined.some(({ uid }) => uid === member.uid)
   }
 
+  /** J2: while a voter is missing, a leader that votes lets a leaver without a vote exit, and then removes it. */
+  private releasesNonVoter({ node, before, after }: Step, { uid, status, upNumber }: Member): boolean {
+    if (upNumber > 0 || after.self.upNumber === 0 || !this.allTakeQuorumSteps(after)) return false
+    const isMissing = (m: Member) => m.status === 'down' || node.machine.foundUnreachable(m.uid)
+    if (!after.members.some((m) => m.upNumber > 0 && isMissing(m))) return false
+    if (status === 'exiting') return true
+    const own = this.nodeOf(uid)?.state.self
+    const isLeaver = before.members.some((m) => m.uid === uid && m.status === 'exiting')
+    return isLeaver && own !== undefined && isStopping(own) && own.upNumber === 0
+  }
+
+  private allTakeQuorumSteps({ members }: ClusterState): boolean {
+    return members.every(({ uid }) => (this.nodeOf(uid)?.machine.stepRules ?? 'quorum') === 'quorum')
+  }
+
   /** Returns why this transition may not leave out unreachable voters, if it may not. */
   private whyNotPartial(
     step: Step,
@@ -116,8 +131,7 @@ export class LeaderActsOnAgreement implements Rule {
       if (member.status === 'up') return 'manual downing promotes only in full steps'
       return member.status === 'removed' && !hasStopped ? 'the member has not ended' : undefined
     }
-    if (after.members.some(({ uid }) => (this.nodeOf(uid)?.machine.stepRules ?? 'quorum') !== 'quorum'))
-      return 'a member does not follow the rules for quorum steps'
+    if (!this.allTakeQuorumSteps(after)) return 'a member does not follow the rules for quorum steps'
     if (!this.hasInformedQuorum(step, isUnaware)) return 'those that have seen it are no quorum'
     const sinceMs = this.waitsFromMs.get(node)?.get(`${member.status} ${member.uid}`)
     const mustWait = member.status === 'up' || (sinceMs !== undefined && !hasStopped)
