@@ -142,7 +142,7 @@ export function receiveAlarm(
   const guard = isOverdue ? shard.turns?.table?.guard : undefined
   if (guard === undefined) return fire()
   refuseLate()
-  return guard.run(id, fire)
+  return guard.run(id, 'alarm', fire)
 }
 
 function release<T>(

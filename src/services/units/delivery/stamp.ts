@@ -23,7 +23,7 @@ export interface Stamp {
   /** The sending unit. This and the following fields are empty if they do not apply. */
   readonly from: string
   readonly number: string
-  /** E6: the number of the message that must come first. */
+  /** E6: the numbers of the messages that must come first, with commas. */
   readonly after: string
   readonly key: string
 }

@@ -106,7 +106,7 @@ export class Attempt {
 
   get #isInOrder(): boolean {
     const { from, after } = this.stamp
-    return after === '' || this.table.inbox.has(from, after)
+    return after === '' || after.split(',').every((number) => this.table.inbox.has(from, number))
   }
 
   /** E7: the recipient sends the message to itself. If its outbox is full, the message stays with its sender. */

@@ -1,8 +1,9 @@
 /**
  * E10: work that is repeated after a failover may be what has killed the last owner. So the owner stores an attempt
- * before it runs an overdue alarm or a resent message, and deletes it afterwards. An entity whose attempts do not end
- * backs off. Its other messages still run.
+ * before it runs an overdue alarm or a resent message, and deletes it afterwards. Work whose attempts do not end
+ * backs off. The entity's other messages still run.
  */
+import { inCleanContext } from '../../../base/platform/async-context.js'
 import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import { Deferred } from '../../../base/time/deferred.js'
 import { backoffMs } from '../../../base/time/delays.js'
@@ -16,92 +17,81 @@ import type { MessageTable } from './message-table.js'
 
 type Attempts = { readonly count: number; readonly atMs: number }
 
-/** The repeated work of one entity that overlaps in time. It counts as one attempt. */
-interface Batch {
-  running: number
-  hasRun: boolean
-  readonly stored: Promise<unknown>
-  readonly ended: Deferred<void>
-}
-
 export class CrashGuard {
-  /** The attempts that earlier owners have not ended, by entity. */
+  /** The attempts that earlier owners have not ended, by the id of their entry. */
   readonly #unended = new Map<string, Attempts>()
-  readonly #batches = new Map<string, Batch>()
+  readonly #timer: { cancel(): void } | undefined
 
   constructor(
     private readonly table: MessageTable,
     stored: readonly Entry[],
   ) {
-    for (const { id, state } of stored) {
-      const [entity] = namesIn(id, 'attempts') ?? []
-      if (entity === undefined) continue
-      const attempts = json.decode(ATTEMPTS, state!)!
-      if (table.exchange.date.nowMs() > attempts.atMs + ONCE_LIMITS.crashMemoryMs) table.put(id, undefined)
-      else this.#unended.set(entity, attempts)
-    }
+    const { clock, date } = table.exchange
+    for (const { id, state } of stored)
+      if (namesIn(id, 'attempts')) this.#unended.set(id, json.decode(ATTEMPTS, state!)!)
+    if (this.#unended.size === 0) return
+    // Some of that work never comes again.
+    const lastMs = [...this.#unended.values()].reduce((last, { atMs }) => Math.max(last, atMs), 0)
+    const ageMs = Math.max(0, date.nowMs() - lastMs)
+    const leftMs = Math.max(0, Math.ceil(ONCE_LIMITS.crashMemoryMs - ageMs))
+    this.#timer = inCleanContext(() => clock.schedule(leftMs, () => this.forget()))
   }
 
-  /** Rejects with `RequestDeclined` while the entity backs off. */
-  async run<T>(entity: string, work: () => NowOrLater<T>): Promise<T> {
-    const batch = this.#batches.get(entity) ?? this.#begin(entity)
-    batch.running += 1
-    try {
-      await batch.stored
-      const result = await work()
-      batch.hasRun = true
-      return result
-    } catch (error) {
-      batch.hasRun ||= !(error instanceof RequestDeclined)
-      throw error
-    } finally {
-      if (--batch.running === 0) this.#end(entity, batch)
-    }
-  }
-
-  /** Ends the backoff, because the work has ended, or an operator has replaced the entity. */
-  forget(entity: string): void {
-    if (this.#unended.delete(entity)) this.table.exchange.faults.recovered('crash', ...this.#placeOf(entity))
-    this.#store(entity, undefined)
-  }
-
-  #begin(entity: string): Batch {
-    const { exchange } = this.table
-    const { crashesMax, crashPauseMs, crashPauseMaxMs } = ONCE_LIMITS
-    const { count, atMs } = this.#unended.get(entity) ?? { count: 0, atMs: 0 }
-    const pauseMs = backoffMs(crashPauseMs, crashPauseMaxMs, count - crashesMax)
-    if (count >= crashesMax && exchange.date.nowMs() < atMs + pauseMs) {
-      const why = `its process has ended ${count} times while it ran an alarm or a resent message, which now wait for ${pauseMs / 1000} s`
-      exchange.reportCrashes(...this.#placeOf(entity), why)
-      throw declined('later', why)
-    }
+  /** `work` names what `task` does. Rejects with `RequestDeclined` while that backs off. */
+  async run<T>(entity: string, work: string, task: () => NowOrLater<T>): Promise<T> {
+    const { table } = this
+    const id = entryId('attempts', entity, work)
+    const earlier = this.#unended.get(id)
+    if (earlier !== undefined) this.#refuseEarly(entity, earlier)
     const ended = new Deferred<void>()
-    const store = () => {
-      this.#store(entity, { count: count + 1, atMs: exchange.date.nowMs() })
-      return this.table.saved().catch(() => {
+    let hasRun = true
+    try {
+      // One suspect runs at a time, so that another crash does not count against the others.
+      if (earlier !== undefined) await table.exchange.afterSuspects(ended.promise)
+      this.#store(id, { count: (earlier?.count ?? 0) + 1, atMs: table.exchange.date.nowMs() })
+      await table.saved().catch(() => {
         throw declined('later', 'its owner cannot save')
       })
+      return await task()
+    } catch (error) {
+      hasRun = !(error instanceof RequestDeclined)
+      throw error
+    } finally {
+      if (hasRun) this.#delete(id)
+      else this.#store(id, this.#unended.get(id))
+      void Promise.allSettled([table.hasEnded || table.saved()]).then(() => ended.resolve())
     }
-    // One suspect runs at a time, so that another crash does not count against the others.
-    const stored = count === 0 ? store() : exchange.afterSuspects(ended.promise).then(store)
-    const batch = { running: 0, hasRun: false, stored, ended }
-    this.#batches.set(entity, batch)
-    return batch
   }
 
-  #end(entity: string, { hasRun, ended }: Batch): void {
-    this.#batches.delete(entity)
-    if (hasRun) this.forget(entity)
-    else this.#store(entity, this.#unended.get(entity))
-    if (this.table.hasEnded) return ended.resolve()
-    this.table.saved().then(
-      () => ended.resolve(),
-      () => ended.resolve(),
-    )
+  /** Ends the backoff of an entity that an operator has replaced, or of all. */
+  forget(entity?: string): void {
+    for (const id of this.#unended.keys())
+      if (entity === undefined || namesIn(id, 'attempts')![0] === entity) this.#delete(id)
   }
 
-  #store(entity: string, attempts: Attempts | undefined): void {
-    this.table.put(entryId('attempts', entity), attempts && json.encode(ATTEMPTS, attempts))
+  end(): void {
+    this.#timer?.cancel()
+  }
+
+  #refuseEarly(entity: string, { count, atMs }: Attempts): void {
+    const { exchange } = this.table
+    const { crashesMax, crashPauseMs, crashPauseMaxMs } = ONCE_LIMITS
+    const pauseMs = backoffMs(crashPauseMs, crashPauseMaxMs, count - crashesMax)
+    if (count < crashesMax || exchange.date.nowMs() >= atMs + pauseMs) return
+    const why = `its process has ended ${count} times while it ran an alarm or a resent message, which now waits for ${pauseMs / 1000} s`
+    exchange.reportCrashes(...this.#placeOf(entity), why)
+    throw declined('later', why)
+  }
+
+  #delete(id: string): void {
+    if ((this.#unended.get(id)?.count ?? 0) >= ONCE_LIMITS.crashesMax)
+      this.table.exchange.faults.recovered('crash', ...this.#placeOf(namesIn(id, 'attempts')![0]))
+    this.#unended.delete(id)
+    this.#store(id, undefined)
+  }
+
+  #store(id: string, attempts: Attempts | undefined): void {
+    this.table.put(id, attempts && json.encode(ATTEMPTS, attempts))
   }
 
   #placeOf(entity: string): [unit: string, entity: string | undefined] {

@@ -11,7 +11,7 @@ export type EntryKind = keyof typeof KINDS
 
 /**
  * The names are: the number of an outgoing message; the sending unit and the number of a receipt; the sending unit of a
- * floor; the entity and the text of a key; the entity of attempts.
+ * floor; the entity and the text of a key; the entity and the work of attempts.
  */
 export function entryId(kind: EntryKind, first = '', second?: string): string {
   return OWN_ID_START + KINDS[kind] + (second === undefined ? first : `${first}\0${second}`)
@@ -117,7 +117,7 @@ export function isFinished(floor: Floor | undefined, number: string): boolean {
   return floor !== undefined && number < floor.next && !floor.open.includes(number)
 }
 
-/** E10: how many attempts of an entity have begun and not ended, and when the last began. */
+/** E10: how many attempts at one piece of work have begun and not ended, and when the last began. */
 export const ATTEMPTS = json.object({ count: json.count, atMs: json.finite })
 
 /** The result has its own buffer, because a slice of Node's pool would keep the whole pool alive. */

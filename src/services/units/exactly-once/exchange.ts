@@ -72,8 +72,8 @@ export class Exchange {
   readonly messageBytesMax: number
   /** True once a unit of this node has had a stored message or a receipt. */
   isUsed = false
-  /** E8: the units and message types whose handlers are known not to be read-only. */
-  readonly #writers = new Set<string>()
+  /** E8: whether the last handler of a unit and a message type was read-only. */
+  readonly #readOnly = new Map<string, boolean>()
   /** The members that know no stamps. Some may have left. */
   readonly #unmarked = new Set<Uid>()
   #suspects: Promise<unknown> = Promise.resolve()
@@ -122,13 +122,13 @@ export class Exchange {
     return !this.isMixed && keepsReceiptsIn(this.parts.directory.get(UNIT_PREFIX + unit)) !== false
   }
 
-  noteWriter({ unit }: Addressee, type: MessageType | undefined): void {
-    this.#writers.add(`${unitLabel(unit)}\0${type?.topic}`)
+  noteHandler({ unit }: Addressee, type: MessageType | undefined, isReadOnly: boolean): void {
+    this.#readOnly.set(`${unitLabel(unit)}\0${type?.topic}`, isReadOnly)
   }
 
-  /** Only the handler of a message type can be read-only. */
-  mayBeReadOnly({ unit }: Addressee, type: MessageType | undefined): boolean {
-    return type !== undefined && !this.#writers.has(`${unitLabel(unit)}\0${type.topic}`)
+  /** Undefined if this node has not asked yet. Only the handler of a message type can be read-only. */
+  isReadOnly({ unit }: Addressee, type: MessageType | undefined): boolean | undefined {
+    return type !== undefined && this.#readOnly.get(`${unitLabel(unit)}\0${type.topic}`)
   }
 
   /** Resolves with undefined if the unit's owner cannot answer now. */

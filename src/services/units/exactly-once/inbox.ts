@@ -129,7 +129,9 @@ export class Inbox {
     const known = receipt ?? attempt.receiptOfKey()
     if (known !== undefined) return this.#repeat(attempt, known)
     try {
-      return await (isResend ? this.table.guard.run(attempt.entity, () => run(attempt)) : run(attempt))
+      return await (isResend
+        ? this.table.guard.run(attempt.entity, attempt.receiptId ?? attempt.keyId!, () => run(attempt))
+        : run(attempt))
     } catch (error) {
       throw attempt.postponed ?? error
     }

@@ -23,12 +23,12 @@ export const ONCE_LIMITS = {
   /** The shortest pause between two deletions of expired keys, and the keys that each may delete. */
   expiryMs: 100,
   expiredKeysMax: 4096,
-  /** An entity backs off after this many attempts that never ended, for a time that doubles with each further one. */
+  /** Work backs off after this many attempts that never ended, for a time that doubles with each further one. */
   crashesMax: 2,
   crashPauseMs: 60_000,
   crashPauseMaxMs: 600_000,
   /** How long such an attempt counts. */
   crashMemoryMs: 3_600_000,
-  /** How long the work of an entity with such an attempt keeps that of other such entities waiting. */
+  /** How long work with such an attempt keeps other such work waiting. */
   suspectMs: 1000,
 } as const

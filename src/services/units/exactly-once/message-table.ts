@@ -82,7 +82,7 @@ export class MessageTable {
   /**
    * Call it before an automatic save. A singleton or job without entries is stored in the form that every release
    * reads. Safety: its next owner needs no floors, because an attempt names one tenure of one owner, and a sender that
-   * has stopped makes none.
+   * has stopped makes none. This owner keeps them in memory.
    */
   dropFloorsIfAlone(): void {
     if (this.isShard || !(this.unit.signal.aborted || this.exchange.isMixed)) return
@@ -92,6 +92,6 @@ export class MessageTable {
 
   end(): void {
     this.hasEnded = true
-    for (const part of [this.outbox, this.inbox, this.keys]) part.end()
+    for (const part of [this.outbox, this.inbox, this.keys, this.guard]) part.end()
   }
 }

@@ -8,7 +8,7 @@ import { type Linked, LinkedList } from '../../../base/platform/linked-list.js'
 import { backoffMs } from '../../../base/time/delays.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
-import { textOf } from '../../../messaging/failures.js'
+import { about, textOf } from '../../../messaging/failures.js'
 import * as json from '../../../wire/json.js'
 import type { Entry } from '../../snapshots/format/entity-table.js'
 import { exceededLimit, type HeldLoad } from '../delivery/buffer-limits.js'
@@ -26,7 +26,7 @@ import {
   untilAnswered,
 } from '../delivery/stamped-calls.js'
 import { UNIT_LIMITS } from '../limits.js'
-import { pathOf, textOfAddressee } from '../unit-names.js'
+import { pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import {
   entryId,
   type Floor,
@@ -196,10 +196,12 @@ export class Outbox {
     const { exchange } = this.table
     const call = { to, type, payload, key: undefined, maybeHandled: false }
     try {
-      return await attempt(exchange.post, call, this.#stamperOf('ask'), options)
+      const response = await attempt(exchange.post, call, this.#stamperOf('ask'), options)
+      exchange.noteHandler(to, type, true)
+      return response
     } catch (error) {
       if (verdictOf(error) === undefined) throw error
-      if (verdictOf(error) === 'mayWrite') exchange.noteWriter(to, type)
+      if (verdictOf(error) === 'mayWrite') exchange.noteHandler(to, type, false)
       return undefined
     }
   }
@@ -224,10 +226,10 @@ export class Outbox {
         outcome = await this.#outcomeOf(message, true)
         if (outcome === undefined) await post.pause(retryPauseMs(retries), limits.signal)
       }
-      if (outcome === undefined) this.releaseOnceSaved(message)
-      else if (outcome === 'failed') message.stage = 'failed'
-      else this.#finish(message)
-      throw error
+      if (outcome === 'failed') message.stage = 'failed'
+      else if (outcome !== undefined) this.#finish(message)
+      else this.releaseOnceSaved(message)
+      throw outcome === undefined ? unanswered(message, error) : error
     }
   }
 
@@ -320,7 +322,7 @@ export class Outbox {
     }
     if (outcome !== undefined && outcome !== 'none' && outcome !== 'failed') return this.#finish(message)
     // The recipient could not park it, for example because an interceptor has thrown.
-    if (outcome === 'none' && !message.isParked && message.number !== '') {
+    if (outcome !== undefined && !message.isParked && message.number !== '') {
       this.leaveChannel(message)
       message.isParked = true
       this.#joinChannel(message)
@@ -367,7 +369,7 @@ export class Outbox {
       stamp(isResend) {
         if (message !== undefined && (table.hasEnded || message.number === '' || !permit.isValid))
           return declined('later', 'its sender is not running')
-        const [number, after] = [message?.number ?? '', message?.previous?.number ?? '']
+        const [number, after] = [message?.number ?? '', message ? predecessorsOf(message) : '']
         return {
           kind,
           isResend,
@@ -382,8 +384,25 @@ export class Outbox {
   }
 }
 
+/** The request is still delivered, so its handler must not take an error of its recipient for the outcome. */
+function unanswered({ to, type }: Outgoing, error: unknown): unknown {
+  if (isSkeinError(error, 'ERR_SKEIN_TIMEOUT') || isSkeinError(error, 'ERR_SKEIN_ABORTED')) return error
+  const text = `the outcome of a request to ${textOfAddressee(to)} is not known in time. It is stored, and will be handled`
+  const timeout = new SkeinError('ERR_SKEIN_TIMEOUT', text, { cause: new Error(textOf(error)) })
+  return about(timeout, undefined, type?.topic ?? topicOf(to), true)
+}
+
+/** E6. A request can fail without its predecessor, so the last send is named too. */
+function predecessorsOf({ previous }: Outgoing): string {
+  let send = previous
+  while (send?.head.isRequest === true) send = send.previous
+  return send === previous || send === undefined
+    ? (previous?.number ?? '')
+    : `${send.number},${previous!.number}`
+}
+
 /** Whether a handler or an interceptor has judged the attempt. */
-function isAnswer(error: unknown): boolean {
+export function isAnswer(error: unknown): boolean {
   if (!isSkeinError(error)) return true
   const codes = ['ERR_SKEIN_REMOTE_ERROR', 'ERR_SKEIN_INVALID_MESSAGE', 'ERR_SKEIN_FRAME_TOO_LARGE']
   return codes.includes(error.code) && !isTransient(error)

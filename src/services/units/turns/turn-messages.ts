@@ -5,18 +5,18 @@
  * Each such capture is a *point*. An undo returns to the last point that another unit may have acted on, or that
  * `save()` has stored (E8). The result is what a crash at that point would have left.
  */
-import { SkeinError } from '../../../base/errors.js'
+import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { currentContext } from '../../../base/platform/async-context.js'
 import { Deferred } from '../../../base/time/deferred.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { about } from '../../../messaging/failures.js'
-import { outsideTurns } from '../../../messaging/turns/running-turn.js'
+import { outsideTurns, type TurnRequest } from '../../../messaging/turns/running-turn.js'
 import type { Recipient } from '../delivery/pending-message.js'
 import type { ReadOptions } from '../delivery/unit.js'
 import type { Attempt } from '../exactly-once/attempt.js'
 import type { MessageTable } from '../exactly-once/message-table.js'
-import { Outgoing, type RequestLimits, type Stage } from '../exactly-once/outbox.js'
+import { isAnswer, Outgoing, type RequestLimits, type Stage } from '../exactly-once/outbox.js'
 import type { UnitAnswer } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 import type { StateRecord } from './commits.js'
@@ -40,6 +40,8 @@ interface Item {
   /** Settles once that is known. */
   asked?: Promise<Uint8Array | undefined>
 }
+
+type Call = Pick<TurnRequest<unknown>, 'topic' | 'addressee' | 'signal'> & { limits(): RequestLimits }
 
 const NEVER = Number.POSITIVE_INFINITY
 const ACTED: readonly Stage[] = ['due', 'sent', 'awaited', 'done']
@@ -88,52 +90,82 @@ export class TurnMessages {
     signal: AbortSignal | undefined,
   ): Promise<Uint8Array> {
     const { turn, table } = this
-    const { outbox, exchange } = table
+    const { clock } = table.exchange
     const item = this.#itemOf(to, type, payload, options, true)
     const [{ message }, path] = [item, topicOf(to)]
-    const deadlineMs = exchange.clock.nowMs() + options.timeoutMs
+    const deadlineMs = clock.nowMs() + options.timeoutMs
     const limits = (): RequestLimits => {
-      const timeoutMs = Math.max(1, Math.floor(deadlineMs - exchange.clock.nowMs()))
+      const timeoutMs = Math.max(1, Math.floor(deadlineMs - clock.nowMs()))
       return { timeoutMs, signal: options.signal, headers: options.headers, idempotent: options.idempotent }
     }
-    const common = { topic: type?.topic ?? path, addressee: to, signal, limits }
+    const call = { topic: type?.topic ?? path, addressee: to, signal, limits }
     this.#lastRequests ??= new Map()
     this.#settled ??= new Deferred()
-    const earlier = this.#lastRequests.get(path)
-    // A read must not overtake a write of the same handler.
-    const followsWrite = () =>
-      earlier?.isWrite === true && ['held', 'awaited'].includes(earlier.message.stage)
+    const last = this.#lastRequests.get(path)
+    const earlier = last && ['held', 'awaited'].includes(last.message.stage) ? last : undefined
     this.#lastRequests.set(path, item)
     this.#items.push(item)
-    const ask = async () => {
-      const response = await turn.request({ ...common, start: () => outbox.ask(message, limits()) })
-      await earlier?.asked?.catch(() => {})
-      item.isWrite = response === undefined || followsWrite()
-      return response
-    }
+    // A read must not overtake a write of the same handler.
+    const isBehind = earlier?.isWrite === true || turn.heldFor(path) !== undefined
+    const isReadOnly = table.exchange.isReadOnly(to, type)
+    item.isWrite = isBehind || message.key !== undefined || isReadOnly === false
     try {
-      const isBehind = followsWrite() || turn.heldFor(path) !== undefined
-      item.isWrite = isBehind || message.key !== undefined || !exchange.mayBeReadOnly(to, type)
       if (!item.isWrite) {
-        item.asked = ask()
+        item.asked = this.#ask(item, call, isReadOnly, earlier)
         const response = await item.asked
-        if (!item.isWrite) {
-          message.stage = 'plain'
-          outbox.remove(message)
-          return response!
-        }
+        if (response !== undefined) return response
       }
-      message.context = outsideTurns(currentContext)
-      const start = () => outbox.request(message, limits())
-      if (turn.isRunning) return await turn.request({ ...common, to: path, start })
-      await this.#settled.promise
-      if (message.number !== '') return await start()
-      const why = `${JSON.stringify(common.topic)} was not sent, because the changes of its handler were undone`
-      throw about(new SkeinError('ERR_SKEIN_ABORTED', why), undefined, common.topic, false)
+      return await this.#afterWrite(message, call, () => table.outbox.request(message, limits()))
     } catch (error) {
       if (message.stage === 'held' || message.stage === 'failed') this.#onFailed(item)
       throw error
     }
+  }
+
+  /** Resolves with undefined if the request must be stored after all. */
+  async #ask(item: Item, call: Call, isReadOnly: boolean | undefined, earlier: Item | undefined) {
+    const { message } = item
+    const { outbox } = this.table
+    const { turn } = this
+    let captured: Promise<unknown> | undefined
+    const start = () => {
+      // Its point must not have what the handler does until the verdict. A capture starts no write.
+      if (!isReadOnly && turn.isRunning) captured = turn.captureSoFar().catch(() => {})
+      return outbox.ask(message, call.limits())
+    }
+    const [outcome] = await Promise.allSettled([turn.request({ ...call, start }), earlier?.asked])
+    await captured
+    const error = outcome.status === 'rejected' ? outcome.reason : undefined
+    // A request that may have been handled is delivered, so one that may write goes on.
+    const goesOn = !isReadOnly && !isAnswer(error) && (error as SkeinError).maybeHandled === true
+    if (outcome.status === 'rejected' && !goesOn) throw error
+    const response = outcome.status === 'fulfilled' ? outcome.value : undefined
+    item.isWrite = response === undefined || earlier?.isWrite === true
+    message.maybeHandled = goesOn
+    if (isSkeinError(error, 'ERR_SKEIN_TIMEOUT') || isSkeinError(error, 'ERR_SKEIN_ABORTED')) {
+      const limits = () => ({ timeoutMs: Number.POSITIVE_INFINITY })
+      await this.#afterWrite(message, { ...call, limits }, async () => outbox.release(message))
+      throw error
+    }
+    if (item.isWrite) return undefined
+    message.stage = 'plain'
+    outbox.remove(message)
+    return response
+  }
+
+  /** Calls `start` once the message is saved with the handler's changes so far. */
+  async #afterWrite<T>(message: Outgoing, call: Call, start: () => Promise<T>): Promise<T> {
+    const { topic } = call
+    message.context = outsideTurns(currentContext)
+    const startIfStored = () => {
+      if (message.number !== '') return start()
+      const why = `${JSON.stringify(topic)} was not sent, because the changes of its handler were undone`
+      throw about(new SkeinError('ERR_SKEIN_ABORTED', why), undefined, topic, false)
+    }
+    const to = message.number === '' ? topicOf(message.to) : undefined
+    if (this.turn.isRunning) return this.turn.request({ ...call, to, start: startIfStored })
+    await this.#settled!.promise
+    return startIfStored()
   }
 
   /** Call it as the state is serialized. Call the result with the record, in the step that stores that record. */
@@ -242,6 +274,6 @@ export class TurnMessages {
     const message = new Outgoing(failed.head, failed.to, failed.type, failed.payload)
     outbox.remove(failed)
     outbox.store(message)
-    outbox.releaseOnceSaved(message)
+    void this.table.untilSaved().then((isSaved) => isSaved && outbox.release(message))
   }
 }

@@ -262,6 +262,10 @@ export class Turn implements RunningTurn, Output {
     if (this.#isReadOnly) this.#state!.whenSaved(this)?.catch(() => {})
   }
 
+  async captureSoFar(): Promise<void> {
+    await this.#state?.captureSoFar()
+  }
+
   heldFor(to: unknown): HeldAmount | undefined {
     return this.#calls?.amounts?.get(to)
   }

@@ -54,6 +54,16 @@ const PROGRAMS: Record<string, [(all: All) => Handler, number[]]> = {
     },
     [80, 110, 110],
   ],
+  'sends a failed request again if the verdict on another comes after the failure': [
+    (all) => async (wallet) => {
+      let runs = 0
+      void all.peek('bank', () => all.test.sleep(200))
+      const once: Handler = (other) => (++runs === 1 ? fail() : add(10)(other))
+      await Promise.allSettled([pay(all, wallet, 'ben', once), pay(all, wallet, 'bank')])
+      fail()
+    },
+    [80, 110, 110],
+  ],
   'undoes everything before a read-only request': [
     (all) => async (wallet) => {
       wallet.cents = 0
@@ -78,15 +88,18 @@ it.each(
   expect(await all.storedKinds()).not.toMatch(/[or]/)
 })
 
-it('is handled after its timeout, and its debit stays', async () => {
-  const { test, call, request, cents } = await wallets()
-  await call('anna', () => request('ben', add(0)))
-  void request('ben', () => test.sleep(5000))
-  const late = call('anna', (wallet) => add(-10)(wallet) && request('ben', add(10), { timeoutMs: 1000 }))
-  await expect(late).rejects.toMatchObject({ cause: { code: 'ERR_SKEIN_TIMEOUT' } })
-  await test.advance(10_000)
-  expect(await cents('anna', 'ben')).toEqual([90, 110])
-})
+it.each([true, false])(
+  'is handled after its timeout, and its debit stays; first use: %s',
+  async (isFirst) => {
+    const { test, call, request, cents } = await wallets()
+    if (!isFirst) await call('anna', () => request('ben', add(0)))
+    void request('ben', () => test.sleep(5000))
+    const late = call('anna', (wallet) => add(-10)(wallet) && request('ben', add(10), { timeoutMs: 1000 }))
+    await expect(late).rejects.toMatchObject({ cause: { code: 'ERR_SKEIN_TIMEOUT' } })
+    await test.advance(10_000)
+    expect(await cents('anna', 'ben')).toEqual([90, 110])
+  },
+)
 
 it('is handled after a crash of its sender, and a read-only one saves nothing', async () => {
   const all = await wallets()

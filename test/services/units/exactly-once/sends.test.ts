@@ -111,6 +111,8 @@ it('leaves a singleton that has stopped in the form of a plain state', async () 
 it('backs off after its handler has ended three processes, and other messages still run', async () => {
   const { test, call, send, restart, cents } = await wallets()
   let runs = 0
+  // Other repeated work of the entity must not end the count.
+  await call('bank', () => send('ben', fail))
   await call('anna', () => send('ben', (wallet) => (++runs <= 3 ? never() : add(1)(wallet))))
   for (let crashes = 0; crashes < 3; crashes += 1) {
     await test.advance(5000)
