@@ -237,7 +237,7 @@ export class TurnMessages {
     payload: Payload,
     options: ReadOptions,
     isRequest: boolean,
-  ) {
+  ): Item {
     const { exchange, outbox } = this.table
     const { unit, entity } = to
     const { headers, key } = options
