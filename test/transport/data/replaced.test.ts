@@ -38,6 +38,22 @@ describe('a new incarnation at an address', () => {
     expect(a.ends).toEqual(['peerReset', 'peerReset'])
   })
 
+  it('is not unreachable because a dial for another uid has found it', () => {
+    const world = new LaneWorld()
+    const a = addPlane(world, 0)
+    const b = addPlane(world, 1, {}, 2)
+    const { address, hello: actual } = b.node
+    const gated = { type: 'gated', address, reason: 'handshake', attempts: 1, retryInMs: 50 } as const
+    a.send(b, 1, BODY)
+    a.plane.onTransportEvent({ type: 'identityChanged', address, expected: 'ffffffffffffffff', actual })
+    a.plane.onTransportEvent(gated)
+    expect(a.callbacks).toEqual([])
+    expect(a.to(b).gatedUntilMs).toBeUndefined()
+    // A failure of its own dial still counts.
+    a.plane.onTransportEvent(gated)
+    expect(a.callbacks).toEqual(['unreachable'])
+  })
+
   it('does not replace a newer one that is still connected', async () => {
     const world = new LaneWorld()
     const a = addPlane(world, 0)
