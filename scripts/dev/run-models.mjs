@@ -1,14 +1,13 @@
-// Compiles and runs the models in models/. Usage: npm run models -- [MODEL [-v] [ROW]]
+// Runs the models in models/. Each is a C++ file, or a folder with a main.mjs.
+// Usage: npm run models -- [MODEL [-v] [ROW]]
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, readdirSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync } from 'node:fs'
 import { basename, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 const root = fileURLToPath(new URL('../..', import.meta.url))
 const output = join(root, 'build', 'models')
-const all = readdirSync(join(root, 'models')).flatMap((file) =>
-  file.endsWith('.cc') ? basename(file, '.cc') : [],
-)
+const all = readdirSync(join(root, 'models')).map((file) => basename(file, '.cc'))
 const [chosen, ...flags] = process.argv.slice(2)
 
 if (chosen !== undefined && !all.includes(chosen)) {
@@ -24,7 +23,12 @@ function run(program, args) {
 
 mkdirSync(output, { recursive: true })
 for (const model of chosen === undefined ? all : [chosen]) {
-  console.log(`models/${model}.cc`)
+  console.log(`models/${model}`)
+  const script = join(root, 'models', model, 'main.mjs')
+  if (existsSync(script)) {
+    run(process.execPath, [script, ...flags])
+    continue
+  }
   const [source, program] = [join(root, 'models', `${model}.cc`), join(output, model)]
   run('g++', ['-O2', '-std=c++20', source, '-o', program])
   run(program, flags)
