@@ -10,7 +10,7 @@ const MODELS = [
   {
     name: 'messages',
     play: playMessages,
-    runs: 1500,
+    runs: 1000,
     faults: {
       E1: ['messages stay behind', 'receipts stay behind'],
       E2: ['the receipt follows later', 'an undo keeps the messages', 'an undo keeps the receipt'],

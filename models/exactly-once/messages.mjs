@@ -25,6 +25,8 @@ const STEPS = [['send'], ['send', 'await'], ['await'], ['send', 'await', 'start'
 
 /** These planted faults need a rare schedule. So their runs have only the steps and faults that lead to it. */
 const FOCUS = {
+  'a new owner confirms the cut': { steps: ['send'], rates: { crash: 0.06 } },
+  'no confirmation follows the cut': { steps: ['send'], rates: { crash: 0.06 } },
   'outcomes carry no cut': { steps: ['await', 'start'], rates: { throw: 0.6 } },
   'floors carry no cut': { steps: ['await', 'start'], rates: { refusal: 0.3, failedWrite: 0.3 } },
   'one predecessor': {
