@@ -25,6 +25,10 @@ const STEPS = [['send'], ['send', 'await'], ['await'], ['send', 'await', 'start'
 
 /** These planted faults need a rare schedule. So their runs have only the steps and faults that lead to it. */
 const FOCUS = {
+  'a floor is not saved': {
+    steps: ['await', 'start'],
+    rates: { refusal: 0.4, slowWrite: 0.6, failedWrite: 0.3, crash: 0.05 },
+  },
   'a new owner confirms the cut': { steps: ['send'], rates: { crash: 0.06 } },
   'no confirmation follows the cut': { steps: ['send'], rates: { crash: 0.06 } },
   'outcomes carry no cut': { steps: ['await', 'start'], rates: { throw: 0.6 } },
