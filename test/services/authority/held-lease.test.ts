@@ -1,4 +1,4 @@
-/** When a holder aborts its work after a pause (A5). */
+/** When a holder aborts its work: after a pause (A5), and while witnesses echo (W3). */
 import { expect, test } from 'vitest'
 import { HeldLease } from '../../../src/services/authority/protocol/held-lease.js'
 
@@ -29,4 +29,21 @@ test('after the renewal, work aborts when its lease ends, however short that is'
   const { lease, grant } = paused(1000)
   grant(4500, 4510)
   expect(lease).toMatchObject({ untilMs: 5500, abortAtMs: 5500 })
+})
+
+test.each([
+  ['keep the lease', 1, { untilMs: 9600, restsOn: 'old' }],
+  ['do not count after the holder was out of the record', 2, { abortAtMs: undefined }],
+])('if a grant names a list that has not arrived, the former witnesses %s', (_, since, expected) => {
+  const lease = new HeldLease(
+    () => {},
+    () => 5000,
+  )
+  const grant = { type: 'grant', history: 'one', term: 1, since: 1, leaseMs: 4600 } as const
+  const former = { id: 'old', members: [], limitMs: 30_000, isSample: false }
+  lease.receive({ ...grant, requestedAtMs: 0, witnesses: 'old' }, former, 0)
+  lease.receive({ ...grant, term: since, since, requestedAtMs: 500, witnesses: 'new' }, undefined, 500)
+  expect(lease).toMatchObject({ untilMs: 5100, restsOn: undefined })
+  lease.advance(5100)
+  expect(lease).toMatchObject(expected)
 })

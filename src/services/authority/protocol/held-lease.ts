@@ -24,8 +24,8 @@ export class HeldLease {
   echoedAtMs = Number.NEGATIVE_INFINITY
   /** W5: the id of the witnesses of the grant that gave `untilMs`. Earlier lists cannot extend this lease. */
   restsOn: string | undefined
-  /** Those of `grant`. */
-  #witnesses: Witnesses | undefined
+  /** The grant that echoes extend, and its list. That is `grant`, unless its list has not reached this holder yet. */
+  #basis: { readonly grant: Grant; readonly witnesses: Witnesses | undefined } | undefined
   /** When the last pause of this process ended. */
   #resumedAtMs = Number.NEGATIVE_INFINITY
 
@@ -42,13 +42,14 @@ export class HeldLease {
     const untilMs = this.#endOf(grant, witnesses, nowMs)
     if (untilMs <= nowMs) return
     // Safety: this node was out of the record in between, so its units may have had other owners.
-    if (last !== undefined && (grant.since !== last.since || grant.history !== last.history))
-      this.lose(grant.history === last.history && nowMs >= this.untilMs ? 'expired' : 'superseded')
+    const wasOut = last !== undefined && (grant.since !== last.since || grant.history !== last.history)
+    if (wasOut) this.lose(grant.history === last.history && nowMs >= this.untilMs ? 'expired' : 'superseded')
     this.grant = grant
-    this.#witnesses = witnesses
+    // Safety (W5): the former list stays in the record, because this holder cannot report the new one.
+    if (wasOut || grant.witnesses === witnesses?.id) this.#basis = { grant, witnesses }
     // A grant that was requested before a pause is not the renewal that suspended work waits for.
     if (grant.requestedAtMs >= this.#resumedAtMs) this.abortAtMs = undefined
-    this.#extend(untilMs)
+    this.#extend(untilMs, witnesses)
   }
 
   /**
@@ -56,7 +57,7 @@ export class HeldLease {
    * the event loop was blocked, the witnesses decide while they can, so that a cut-off holder aborts before a takeover.
    */
   awaitRenewal(nowMs: number, hasFrozen: boolean): void {
-    const limitAtMs = (this.grant?.requestedAtMs ?? 0) + (this.#witnesses?.limitMs ?? 0)
+    const limitAtMs = (this.#basis?.grant.requestedAtMs ?? 0) + (this.#basis?.witnesses?.limitMs ?? 0)
     if (!hasFrozen && nowMs + RENEWAL_TIMEOUT_MS < limitAtMs) return
     this.#resumedAtMs = nowMs
     this.abortAtMs = Math.max(this.untilMs, nowMs + RENEWAL_TIMEOUT_MS)
@@ -64,8 +65,9 @@ export class HeldLease {
 
   /** Extends the lease by the latest echoes, or ends it. */
   advance(nowMs: number): void {
-    if (this.abortAtMs !== undefined && this.grant !== undefined && nowMs >= this.echoedAtMs + REREAD_MS)
-      this.#extend(this.#endOf(this.grant, this.#witnesses, nowMs))
+    const basis = this.#basis
+    if (this.abortAtMs !== undefined && basis !== undefined && nowMs >= this.echoedAtMs + REREAD_MS)
+      this.#extend(this.#endOf(basis.grant, basis.witnesses, nowMs), basis.witnesses)
     if (this.abortAtMs !== undefined && nowMs >= this.abortAtMs) this.lose('expired')
   }
 
@@ -88,10 +90,10 @@ export class HeldLease {
     return Math.max(expiresAtMs, this.echoedAtMs + ECHO_MS)
   }
 
-  #extend(untilMs: number): void {
+  #extend(untilMs: number, witnesses: Witnesses | undefined): void {
     if (untilMs >= this.untilMs) {
       this.untilMs = untilMs
-      this.restsOn = this.#witnesses?.id
+      this.restsOn = witnesses?.id
     }
     this.abortAtMs = Math.max(this.untilMs, this.abortAtMs ?? this.untilMs)
   }
