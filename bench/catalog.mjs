@@ -61,6 +61,7 @@ export const GROUPS = {
       'bench/services/entity-export.mjs',
       "export and import of entities, and the CLI's memory",
     ],
+    'export-under-load': ['bench/services/export-under-load.mjs', 'the delay of calls during an export'],
     locks: ['bench/services/locks/main.mjs', 'locks against a Redis lock'],
     saves: ['bench/services/saves/main.mjs', 'saves as the number of entities grows, against Redis'],
     snapshots: ['bench/services/snapshots/main.mjs', 'snapshots under kills, damage and power loss'],

@@ -2,8 +2,10 @@
 import { integer, text } from '../base/options/checks.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { namesOf, Reader } from '../base/options/reader.js'
+import { encodeHeaders } from '../messaging/headers.js'
+import * as json from '../wire/json.js'
 
-/** An entity's saved state, as plain JSON data. It has either `state` or `base64`. */
+/** An entity's saved state, as plain JSON data. It has `state` or `base64`, unless it has only messages or keys. */
 export interface StoredEntity {
   readonly id: string
   /** The state, if it is stored as compact JSON. */
@@ -20,6 +22,33 @@ export interface StoredEntity {
   readonly declaredFields?: string | undefined
   /** The paths of the texts in `state` that stand for a `Date`. Each must be an ISO 8601 time with an offset. */
   readonly dateFields?: readonly (readonly string[])[] | undefined
+  /** The pending and parked messages that it has sent, in their order. */
+  readonly messages?: readonly StoredMessage[] | undefined
+  /** The idempotency keys of the requests that it has handled. */
+  readonly keys?: readonly StoredKey[] | undefined
+}
+
+export interface StoredMessage {
+  /** The recipient's sharded type, singleton or job. Default: that of the sender. */
+  readonly name?: string | undefined
+  /** The recipient, if it is an entity. */
+  readonly id?: string | undefined
+  /** The message's type and value. */
+  readonly base64: string
+  /** Its idempotency key. The export adds one if the sender has passed none. */
+  readonly key: string
+  /** When it was sent, in Unix milliseconds. */
+  readonly atMs: number
+  readonly headers?: Readonly<Record<string, string>> | undefined
+  readonly isRequest?: boolean | undefined
+  /** Why it is parked. */
+  readonly error?: string | undefined
+}
+
+export interface StoredKey {
+  readonly key: string
+  /** The time, a digest of the request, and the response. */
+  readonly base64: string
 }
 
 export interface EntityScanOptions {
@@ -39,11 +68,11 @@ export interface EntityOperator {
   show(id: string): Promise<StoredEntity | undefined>
   /** Stops the entity after its queued messages, and deletes its state and alarm. False if it had no saved state. */
   delete(id: string): Promise<boolean>
-  /** Yields each state as `show` does, in the order of `list`. This is not an atomic snapshot. */
+  /** Yields the entities as they were at one consistent cut, in the order of `list`. No call waits for it. */
   export(options?: EntityScanOptions): AsyncIterable<StoredEntity>
   /**
-   * Replaces the states of these ids, and resolves with their number once they are saved. Running entities stop
-   * first. After a failure some may be saved, and the import can be repeated.
+   * Replaces the states, messages and keys of these ids, and resolves with their number once they are saved. Running
+   * entities stop first, and the messages leave last. After a failure some may be saved, and the import can be repeated.
    *
    * It refuses a typed state of the wrong kind, and logs a warning for states that will be migrated. It checks a
    * whole array before it writes, and any other iterable as it goes.
@@ -65,6 +94,8 @@ export interface ImportFinding {
 export interface CheckingEntityOperator extends EntityOperator {
   /** Writes nothing. The findings are sorted, and may be incomplete after the first fault. */
   check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]>
+  /** Adds and sends the messages of entities that were imported without them. */
+  post(entities: readonly StoredEntity[]): Promise<void>
   /** Like `export`, but reads the snapshots, for a name that no member declares. */
   exportStored(options: EntityScanOptions): AsyncIterable<StoredEntity>
   /** Called for each running entity of which `show` or `export` has only the last snapshot. */
@@ -81,6 +112,8 @@ export interface StoredName {
 /** What the `entities` command needs of `cluster.operator` in addition. It is not public. */
 export interface NamingOperator {
   storedNames(): Promise<readonly StoredName[]>
+  /** Exports all those names as one cut. */
+  exportAll(onStale: (id: string) => void): AsyncIterable<StoredEntity & { readonly name: string }>
 }
 
 export function staleText(id: string): string {
@@ -100,17 +133,42 @@ const FIELDS = namesOf<StoredEntity>({
   deletedFields: true,
   declaredFields: true,
   dateFields: true,
+  messages: true,
+  keys: true,
 })
 const count = integer(0, Number.MAX_SAFE_INTEGER)
+const nameCheck = text(255)
+const keyCheck = text(256)
+const BASE64 = json.checked<string>(isBase64)
+export const STORED_KEYS = json.list(json.object<StoredKey>({ key: json.text, base64: BASE64 }))
+const MESSAGES = json.list(
+  json.object<StoredMessage>({
+    name: json.optional(json.text),
+    id: json.optional(json.text),
+    base64: BASE64,
+    key: json.text,
+    atMs: json.finite,
+    headers: json.unchecked(),
+    isRequest: json.optional(json.flag),
+    error: json.optional(json.text),
+  }),
+)
 
 /** Throws `ERR_SKEIN_INVALID_OPTION`. */
 export function checkStoredEntity(given: unknown): StoredEntity {
   const reader = new Reader(given, 'entity.', FIELDS)
+  const { messages, keys } = given as StoredEntity
+  if (String((given as StoredEntity).id).startsWith('\x01'))
+    throw new InvalidOptionError(
+      'entity.id',
+      '(not shown)',
+      'an id that does not begin with \\u0001. Such a line is a message or key that 0.9.0 has exported; export again with this release, or remove these lines to go without them',
+    )
   reader.required('id', entityIdCheck)
   reader.optional('version', count, undefined)
   reader.optional('alarmAtMs', count, undefined)
   const { id, state, base64, deletedFields = [], declaredFields, dateFields = [] } = given as StoredEntity
-  if ((state === undefined) === (base64 === undefined))
+  if ((state === undefined) === (base64 === undefined) && (state !== undefined || !(messages ?? keys)))
     throw new InvalidOptionError('entity', id, 'either state or base64')
   if (base64 !== undefined && !isBase64(base64))
     throw new InvalidOptionError('entity.base64', '(not shown)', 'Base64 text with padding')
@@ -128,6 +186,14 @@ export function checkStoredEntity(given: unknown): StoredEntity {
       dateFields,
       'a list of paths, such as [["bids", "0", "at"]]',
     )
+  if (!json.read(STORED_KEYS, keys ?? []) || !json.read(MESSAGES, messages ?? []))
+    throw new InvalidOptionError('entity', id, 'messages and keys as an export has printed them')
+  for (const { key } of [...(keys ?? []), ...(messages ?? [])]) keyCheck(key, 'entity.key')
+  for (const message of messages ?? []) {
+    if (message.name !== undefined) nameCheck(message.name, 'entity.messages.name')
+    if (message.id !== undefined) entityIdCheck(message.id, 'entity.messages.id')
+    encodeHeaders(message.headers)
+  }
   return given as StoredEntity
 }
 

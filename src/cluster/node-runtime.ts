@@ -79,6 +79,7 @@ export function createOperator(
     storedNames: async () => {
       throw new InvalidOptionError('action', 'names', 'a member that has services')
     },
+    exportAll: async function* () {},
     whatIf: () => decideAll(supervisor.current.machine.downingObservation(), downing),
     recordBeats: (listener) => {
       supervisor.throwIfClosed()

@@ -49,7 +49,7 @@ import type { ServiceRegistry } from '../services/topics/registry.js'
 import type { TopicSource } from '../services/topics/topic.js'
 import type { Unit } from '../services/units/delivery/unit.js'
 import { type HostedUnit, type HostOptions, host } from '../services/units/host.js'
-import { LiveEntityOperator } from '../services/units/operator/live-entity-operator.js'
+import { exportAll, LiveEntityOperator } from '../services/units/operator/live-entity-operator.js'
 import { storedNamesOf } from '../services/units/operator/stored-names.js'
 import type { ShardedOptions } from '../services/units/sharding/ports.js'
 import { openProxy, type ShardedProxy, type ShardedProxyOptions } from '../services/units/sharding/proxy.js'
@@ -340,6 +340,7 @@ export class SkeinNode extends MemberNode implements Cluster {
         this.#runtime.throwIfClosed()
         return storedNamesOf(this.#services)
       },
+      exportAll: (onStale) => exportAll(this.#lazyServices, this.#services, onStale),
     }
   }
 

@@ -100,18 +100,16 @@ test('a truncated file changes nothing', async () => {
   expect(await node.operator.entities('carts1').show('new')).toBeUndefined()
 })
 
-test('an export names a state that is too large to import, and its import changes nothing', async () => {
-  const large = node.sharded('large', {
-    shards: 1,
-    state: (id: string) => ({ note: id.repeat(id === 'z' ? 10 * 2 ** 20 : 300_000) }),
-    handle() {},
-  })
-  for (const id of 'yz') await large.entity(id).request('')
-  const { exit, lines, error } = await skein(['export', 'large', ...bySocket])
-  expect([exit, lines.length, error]).toEqual([0, 2, expect.stringMatching(/"z" has \d+ bytes.* at most/)])
-  writeFileSync(file, lines.join('\n'))
-  expect((await skein(['import', 'carts1', file, ...bySocket])).error).toMatch(/line 2 .* Nothing changed/)
-  expect(await node.operator.entities('carts1').show('y')).toBeUndefined()
+test('an import accepts a state that exceeds the buffer for a unit', async () => {
+  const state = { note: 'z'.repeat(17 * 2 ** 20) }
+  await node
+    .sharded('large', { shards: 1, state: () => state, handle() {} })
+    .entity('z')
+    .request('')
+  node.sharded('large-copy', { shards: 1, state: {}, handle() {} })
+  writeFileSync(file, (await skein(['export', 'large', ...bySocket])).lines.join('\n'))
+  expect(await skein(['import', 'large-copy', file, ...byUrl])).toMatchObject({ exit: 0, error: '' })
+  expect((await node.operator.entities('large-copy').show('z'))?.state).toEqual(state)
 })
 
 const LINE_FORMS = Object.entries(SAVED_FORMS).filter(([name]) => name !== 'CR alone')

@@ -6,11 +6,12 @@ import { Command } from 'commander'
 import { type ImportFinding, type StoredEntity, staleText } from '../../cluster/entity-operator.js'
 import { STRUCTURED_CODEC } from '../../messaging/values/structured.js'
 import type { EntityRequest, EntityResult } from '../../operate/control-socket/entities.js'
+import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { exitHelp } from '../exit.js'
 import { type AgentClient, printable } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
-import { type EntityPage, jsonText, oversizeText, readPages, sourceText } from './entity-file.js'
+import { type EntityPage, jsonText, readPages, sourceText } from './entity-file.js'
 import { OPERATE_MEANINGS, type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError, wrongUsage } from './operator-error.js'
 
@@ -64,12 +65,14 @@ function argumentsOf(command: Command, { all }: Call['flags']): [name: string, a
 }
 
 async function exportAll(call: Call): Promise<void> {
-  const { names = [] } = await ask(call.client, { action: 'names' })
+  const { names = [], canExportAll } = await ask(call.client, { action: 'names' })
+  const exported = canExportAll ? await scan(call, 'exportAll') : new Set<string>()
   for (const { name, isDeclared } of names) {
-    const count = await scan({ ...call, name }, isDeclared ? 'export' : 'exportStored').catch((error) => {
-      throw withNote(error, `The export stopped at ${jsonText(name)}`)
-    })
-    if (!isDeclared && count > 0)
+    // A node of 0.9.0 exports one name at a time.
+    const found = canExportAll
+      ? exported
+      : await scan({ ...call, name }, isDeclared ? 'export' : 'exportStored')
+    if (!isDeclared && found.has(name))
       warn(`no available member declares ${jsonText(name)}, so the export has its newest stored copy`)
   }
 }
@@ -80,27 +83,34 @@ async function ask(client: AgentClient, request: EntityRequest): Promise<EntityR
   return result
 }
 
-/** Resolves with the number of entities. */
+/** Resolves with the names that have entities. */
 async function scan(
   { client, name, flags, print }: Call,
-  action: 'list' | 'export' | 'exportStored',
-): Promise<number> {
-  const lineOf = (one: StoredEntity) =>
-    action !== 'list' || flags.json ? jsonText(flags.all ? { name, ...one } : one) : printable('', one.id)
+  action: 'list' | 'export' | 'exportStored' | 'exportAll',
+): Promise<Set<string>> {
+  const lineOf = (one: StoredEntity) => {
+    const line =
+      action !== 'list' || flags.json
+        ? jsonText(flags.all ? { name, ...one } : one)
+        : String(printable('', one.id))
+    if (Buffer.byteLength(line) <= CONTROL_LIMITS.entityLineBytesMax) return line
+    throw new OperatorError(
+      `the line of ${jsonText(one.id)} exceeds ${CONTROL_LIMITS.entityLineBytesMax} bytes; copy the folders instead. The output is incomplete`,
+    )
+  }
+  const names = new Set<string>()
   let after: string | undefined
-  let count = 0
   do {
-    const { entities = [], next } = await ask(client, { action, name, after }).catch((error) => {
-      throw after === undefined ? error : withNote(error, 'The output is incomplete')
+    const request = { action, after, ...(action !== 'exportAll' && { name }) }
+    const { entities = [], next } = await ask(client, request).catch((error) => {
+      throw after === undefined && !flags.all ? error : withNote(error, 'The output is incomplete')
     })
     if (entities.length > 0) print(entities.map(lineOf).join('\n'))
-    const warnings = action !== 'list' ? entities.flatMap((one) => oversizeText(one) ?? []) : []
-    for (const text of warnings) warn(text)
+    for (const one of entities) names.add(one.name ?? name)
     if (process.stdout.writableNeedDrain) await once(process.stdout, 'drain')
     after = next
-    count += entities.length
   } while (after !== undefined)
-  return count
+  return names
 }
 
 async function show({ client, name, flags, print }: Call, id: string): Promise<void> {
@@ -132,7 +142,7 @@ async function remove({ client, name, flags, print }: Call, id: string): Promise
 
 async function importFile({ client, name, flags, print }: Call, path: string): Promise<void> {
   let imported = 0
-  const askAbout = (page: EntityPage, action: 'check' | 'import') =>
+  const askAbout = (page: Pick<EntityPage, 'name' | 'entities'>, action: 'check' | 'import' | 'post') =>
     ask(client, { action, name: page.name ?? name, entities: page.entities })
   const review = new ImportReview(path, async (page) => (await askAbout(page, 'check')).findings ?? [])
   const pages = () => readPages(path, flags.all)
@@ -142,14 +152,21 @@ async function importFile({ client, name, flags, print }: Call, path: string): P
   const what = isFile ? countText(await checkFile(pages(), review)) : 'the entities'
   if (flags.yes !== true && canAsk())
     await confirm(`Import ${what} into ${target}, and replace those with the same ids?`)
+  // Safety: the messages leave last, because a state that is imported later would overwrite their effects.
+  const senders: Pick<EntityPage, 'name' | 'entities'>[] = []
   try {
     for await (const page of pages()) {
       if (!isFile) {
         await review.check(page)
         review.flush()
       }
-      if (page.entities.length > 0 || !flags.all) imported += (await askAbout(page, 'import')).count
+      const sent = page.entities.flatMap(({ id, messages }) => (messages ? { id, messages } : []))
+      if (sent.length > 0) senders.push({ name: page.name, entities: sent })
+      const entities = page.entities.map((one) => (one.messages ? { ...one, messages: [] } : one))
+      if (entities.length > 0 || !flags.all)
+        imported += (await askAbout({ ...page, entities }, 'import')).count
     }
+    for (const page of senders) await askAbout(page, 'post')
   } catch (error) {
     throw withNote(error, `The import stopped after ${countText(imported)}, and can be repeated`)
   }

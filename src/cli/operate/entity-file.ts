@@ -6,7 +6,6 @@ import { decodeText } from '../../base/options/text-file.js'
 import { checkStoredEntity, type StoredEntity } from '../../cluster/entity-operator.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
 import { LineReader } from '../../operate/control-socket/line-reader.js'
-import { OPERATOR_LIMITS } from '../../services/units/operator/limits.js'
 import { wrongUsage } from './operator-error.js'
 
 /** Also escapes the control characters and line separators that JSON allows, for terminals and editors. */
@@ -59,15 +58,6 @@ export async function* readPages(path: string, hasNames = false): AsyncGenerator
   yield page
 }
 
-/** Describes a state that is too large to import. */
-export function oversizeText({ id, state, base64 }: StoredEntity): string | undefined {
-  const { stateBytesMax } = OPERATOR_LIMITS
-  const bytes =
-    base64 === undefined ? Buffer.byteLength(JSON.stringify(state)) : Buffer.byteLength(base64, 'base64')
-  if (bytes <= stateBytesMax) return undefined
-  return `the state of ${jsonText(id)} has ${bytes} bytes, but an import takes at most ${stateBytesMax}; reduce it, or remove its line`
-}
-
 function entityIn(line: string, hasName: boolean): { name: string | undefined; entity: StoredEntity } {
   const parsed = parse(line)
   const { name, ...rest } = Object(parsed)
@@ -76,7 +66,7 @@ function entityIn(line: string, hasName: boolean): { name: string | undefined; e
   if (!hasName && name !== undefined)
     throw new Error('it is from `skein entities export --all`; import it with --all')
   const entity = checkStoredEntity(hasName ? rest : parsed)
-  const fault = inexactNumberIn(line) ?? oversizeText(entity)
+  const fault = inexactNumberIn(line)
   if (fault !== undefined) throw new Error(fault)
   return { name, entity }
 }

@@ -15,7 +15,13 @@ export type { Shortage, SnapshotFacts } from '../../cluster/diagnostics/explanat
 export type { FailingCalls } from '../../cluster/diagnostics/failing-calls.js'
 export type { BeatEvent, BeatListener } from '../../cluster/diagnostics/heartbeat-recorder.js'
 export type { UnitFault } from '../../cluster/diagnostics/unit-faults.js'
-export type { EntityOperator, EntityScanOptions, StoredEntity } from '../../cluster/entity-operator.js'
+export type {
+  EntityOperator,
+  EntityScanOptions,
+  StoredEntity,
+  StoredKey,
+  StoredMessage,
+} from '../../cluster/entity-operator.js'
 export type { Operator } from '../../cluster/operator.js'
 export type { WhatIf } from '../../membership/downing/decide-all.js'
 export type {

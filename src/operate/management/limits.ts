@@ -19,7 +19,7 @@ export const MANAGEMENT_LIMITS = {
   /** Fits the uids of 12,288 members. Only the bodies of authorized requests are read. */
   bodyBytesMax: 256 * 1024,
   /** The body of a request to `/cluster/entities`, which may import large states. */
-  entityBodyBytesMax: 16 * 1024 * 1024,
+  entityBodyBytesMax: 257 * 1024 * 1024,
   /** Includes subscribers. Not enforced on uWebSockets.js. */
   connectionsMax: 1024,
   /** Per remote address, excluding health checks. A proxy counts as one address. */

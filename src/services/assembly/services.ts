@@ -39,6 +39,7 @@ import type { Storage } from '../storage/storage.js'
 import type { Hindrance } from '../units/delivery/errors.js'
 import { recordFailures } from '../units/delivery/failures.js'
 import { UNIT_PREFIX } from '../units/delivery/locate.js'
+import { serveCuts } from '../units/operator/export.js'
 import { serveSingleUnits } from '../units/operator/single-units.js'
 import { serveStoredNames } from '../units/operator/stored-names.js'
 import { SHARD_COUNT_PREFIX } from '../units/sharding/shard-count.js'
@@ -169,6 +170,7 @@ export class Services {
     )
     serveSingleUnits(this)
     serveStoredNames(this)
+    serveCuts(this)
     this.locks = new Locks(this.#lockRuntime(), resources.messageBytesMax)
     this.ownership = new OwnershipService({
       runtime,

@@ -172,7 +172,6 @@ test('what cannot be stored is refused', async () => {
   await expect(importing({ base64: '?' })).rejects.toThrow(/Base64/)
   await expect(importing({ state: {}, alarm: 1 })).rejects.toThrow(/entity.alarm/)
   await expect(importing({ state: { at: new Map() } })).rejects.toThrow(/state.at/)
-  await expect(importing({ state: 'x'.repeat(11 * 2 ** 20) })).rejects.toThrow(/at most/)
 })
 
 test('an export has the current states of running entities, and they survive a crash', async () => {

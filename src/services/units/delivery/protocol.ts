@@ -60,8 +60,8 @@ function concat(head: Payload, rest: Payload): Uint8Array {
 }
 
 /** Encodes a query to the shard itself, which has an empty entity id. */
-export function shardQuery(text: string): Uint8Array {
-  return concat(encodeName(''), text)
+export function shardQuery(query: Payload): Uint8Array {
+  return concat(encodeName(''), query)
 }
 
 /** Decodes a message to a shard. Without an `id` it is a query. */

@@ -4,7 +4,7 @@
  */
 import type { MessageHeaders } from '../../../messaging/headers.js'
 import * as json from '../../../wire/json.js'
-import { bufferOf, OWN_ID_START } from '../../snapshots/format/entity-table.js'
+import { bufferOf, type Entry, OWN_ID_START } from '../../snapshots/format/entity-table.js'
 
 const KINDS = { outgoing: 'o', receipt: 'r', floor: 'f', key: 'k', attempts: 'a', epoch: 'e' } as const
 export type EntryKind = keyof typeof KINDS
@@ -105,6 +105,10 @@ export function readKey(entry: Uint8Array): { readonly atMs: number; readonly di
   return { atMs, digest: entry.subarray(TIME_BYTES, end), ...readReceipt(entry.subarray(end)) }
 }
 
+export function isKeyEntry(entry: Uint8Array): boolean {
+  return OUTCOMES[entry[TIME_BYTES + DIGEST_BYTES]!] !== undefined
+}
+
 /** E5: all numbers below `next` are finished, except those in `open`. */
 export interface Floor {
   readonly next: string
@@ -115,6 +119,22 @@ export const FLOOR = json.object<Floor>({ next: json.text, open: json.list(json.
 
 export function isFinished(floor: Floor | undefined, number: string): boolean {
   return floor !== undefined && number < floor.next && !floor.open.includes(number)
+}
+
+/** The receipts and floors among the entries of a table. */
+export function* receiptsIn(entries: Iterable<Entry>): Generator<Entry> {
+  for (const entry of entries) if (namesIn(entry.id, 'receipt') || namesIn(entry.id, 'floor')) yield entry
+}
+
+/** E15: whether these entries of its recipient show that a message must not run again. */
+export function isHandledIn(
+  entries: ReadonlyMap<string, Entry> | undefined,
+  from: string,
+  number: string,
+): boolean {
+  const receipt = entries?.get(entryId('receipt', from, number))?.state
+  if (receipt !== undefined) return readReceipt(receipt).outcome !== 'failed'
+  return isFinished(json.decode(FLOOR, entries?.get(entryId('floor', from))?.state ?? ''), number)
 }
 
 /** E10: how many attempts at one piece of work have begun and not ended, and when the last began. */

@@ -63,7 +63,7 @@ export interface ExchangeParts {
 }
 
 export class Exchange {
-  readonly cuts = new Cuts()
+  readonly cuts: Cuts
   readonly clock: ShellClock
   readonly random: () => number
   readonly permit: ExchangeParts['permit']
@@ -81,6 +81,9 @@ export class Exchange {
   constructor(private readonly parts: ExchangeParts) {
     const { cluster, clock, random } = parts.runtime
     this.clock = clock
+    this.cuts = new Cuts(clock, () =>
+      [...parts.supervisors.values()].flatMap(({ turns }) => turns?.table ?? []),
+    )
     this.random = random
     this.permit = parts.permit
     this.faults = parts.faults
@@ -96,6 +99,10 @@ export class Exchange {
         type,
         internal<typeof type>(({ member }) => void (this.isUsed && this.#meet(member.uid))),
       )
+  }
+
+  get uid(): Uid {
+    return this.parts.runtime.cluster.self.uid
   }
 
   get post(): UnitMessages {

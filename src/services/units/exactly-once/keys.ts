@@ -11,6 +11,8 @@ import type { MessageTable } from './message-table.js'
 export class Keys {
   /** The ids of the entries, the oldest first. */
   readonly #ids = new Set<string>()
+  /** The same by entity. Only an operator's command creates it. */
+  #byEntity: Map<string, Set<string>> | undefined
   #bytes = 0
   #timer: { cancel(): void } | undefined
 
@@ -49,16 +51,34 @@ export class Keys {
 
   delete(id: string, entity?: string): void {
     if (!this.#ids.delete(id)) return
+    this.#index(id, false)
     this.#bytes -= id.length + this.table.get(id)!.length
     this.table.put(id, undefined, entity)
+  }
+
+  idsOf(entity: string): readonly string[] {
+    if (this.#byEntity === undefined) {
+      this.#byEntity = new Map()
+      for (const id of this.#ids) this.#index(id, true)
+    }
+    return [...(this.#byEntity.get(entity) ?? [])]
   }
 
   end(): void {
     this.#timer?.cancel()
   }
 
+  #index(id: string, isStored: boolean): void {
+    if (this.#byEntity === undefined) return
+    const [entity] = namesIn(id, 'key')!
+    const ids = this.#byEntity.get(entity) ?? new Set()
+    if (isStored) this.#byEntity.set(entity, ids.add(id))
+    else if (ids.delete(id) && ids.size === 0) this.#byEntity.delete(entity)
+  }
+
   #note(id: string, entry: Uint8Array): void {
     this.#ids.add(id)
+    this.#index(id, true)
     this.#bytes += id.length + entry.length
     if (this.#timer !== undefined) return
     this.table.exchange.date.use()

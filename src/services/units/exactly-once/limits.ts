@@ -12,6 +12,8 @@ export const ONCE_LIMITS = {
   openNumbersMax: 2048,
   /** The timeout of one command between units. */
   commandMs: 10_000,
+  /** How long a node keeps the checkpoints of a cut that no export reads. */
+  cutMs: 60_000,
   /** The stored text of a handler's error. */
   errorCharactersMax: 300,
   /** The default `idempotencyWindowMs`, and its maximum. */

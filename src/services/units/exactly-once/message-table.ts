@@ -6,6 +6,7 @@ import { sleep } from '../../../base/time/delays.js'
 import { type Entry, OWN_ID_START } from '../../snapshots/format/entity-table.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import { retryPauseMs } from '../delivery/stamped-calls.js'
+import type { FrozenEntries } from '../sharding/entity-states.js'
 import type { SaveGate } from '../state/save-gate.js'
 import type { UnitContext } from '../unit.js'
 import { CrashGuard } from './crash-guard.js'
@@ -21,6 +22,8 @@ export interface EntryStore {
   readonly ownCount: number
   of(id: string): Uint8Array | undefined
   put(id: string, bytes: Uint8Array | undefined, isPassivated: true): void
+  /** The state of a singleton or job has the id `unit`. */
+  freeze(unit: string): FrozenEntries
 }
 
 export interface UnitStorage {

@@ -5,9 +5,10 @@
 import type { ShellClock } from '../../../base/time/clock.js'
 import { type Checkpoint, wholeCheckpoint } from '../../snapshots/changes/checkpoint.js'
 import { atOnce, inSlices } from '../../snapshots/changes/slices.js'
-import { bufferOf, type Entry, writeTable } from '../../snapshots/format/entity-table.js'
+import { bufferOf, type Entry, isOwn, writeTable } from '../../snapshots/format/entity-table.js'
 import type { UnitState } from '../lifecycle/state-writer.js'
-import { EntityStates } from '../sharding/entity-states.js'
+import { EntityStates, type FrozenEntries } from '../sharding/entity-states.js'
+import { readRecord } from '../state/stored-record.js'
 import type { EntryStore } from './message-table.js'
 
 /** The only running entry, so the first of the table. */
@@ -58,6 +59,14 @@ export class SingleTable implements UnitState, EntryStore {
   put(id: string, bytes: Uint8Array | undefined): void {
     if (bytes !== this.of(id)) this.revision += 1
     this.states.put(id, bytes, true)
+  }
+
+  freeze(unit: string): FrozenEntries {
+    const [{ record }, { entries, release }] = [this, this.states.freeze()]
+    // An untouched initial state is none.
+    const state = record === undefined || readRecord(record).isInitial ? undefined : record
+    const own = () => [...entries()].filter(({ id }) => isOwn(id))
+    return { entries: () => [{ id: unit, state, isPassivated: true }, ...own()], release }
   }
 
   checkpoint(): Checkpoint {

@@ -1,11 +1,18 @@
 /** The wire format of an operator's commands to a shard. They travel as shard queries. */
+import type { Uid } from '../../../base/address.js'
+import { STORED_KEYS, type StoredKey } from '../../../cluster/entity-operator.js'
 import * as json from '../../../wire/json.js'
+import type { Entry } from '../../snapshots/format/entity-table.js'
 
 export interface Row {
   readonly id: string
   readonly isRunning?: boolean | undefined
   /** The stored bytes in Base64. In a `replace`, undefined deletes the entity. */
   readonly record?: string | undefined
+  /** In a `replace`: the keys of an imported entity. A deletion has none, and keeps the keys and messages. */
+  readonly keys?: readonly StoredKey[] | undefined
+  /** In a `post`: the entries of its outgoing messages in Base64, in their order. */
+  readonly outgoing?: readonly string[] | undefined
   /** The entity runs, but its current state could not be collected. */
   readonly isStale?: boolean | undefined
   /** In the reply to `check`: see `ImportFinding`. */
@@ -14,15 +21,28 @@ export interface Row {
 }
 
 export type ShardCommand =
-  | { readonly type: 'scan'; readonly after?: string | undefined; readonly withRecords: boolean }
+  | {
+      readonly type: 'scan'
+      readonly after?: string | undefined
+      readonly withRecords: boolean
+      /** Asks for an `owner` in place of the records. 0.9.0 ignores it. */
+      readonly forCut?: boolean | undefined
+    }
   | { readonly type: 'show'; readonly id: string }
   | { readonly type: 'check'; readonly rows: readonly Row[] }
   | { readonly type: 'replace'; readonly rows: readonly Row[] }
+  | { readonly type: 'post'; readonly rows: readonly Row[] }
 
 export interface ShardReply {
   /** For `replace`: the entities that had a saved state. For `check`: the findings, up to the first fault. */
   readonly rows: readonly Row[]
   readonly hasMore?: boolean | undefined
+  /** The entries that accompany the rows, such as their keys and outgoing messages. */
+  readonly own?: readonly Row[] | undefined
+  /** For `forCut`: the node that will have the checkpoint, and its last cut. The rows are then the stale entities. */
+  readonly owner?: Uid | undefined
+  readonly cut?: number | undefined
+  readonly fence?: number | undefined
 }
 
 const ROWS = json.list(
@@ -30,6 +50,8 @@ const ROWS = json.list(
     id: json.text,
     isRunning: json.optional(json.flag),
     record: json.optional(json.text),
+    keys: json.optional(STORED_KEYS),
+    outgoing: json.optional(json.list(json.text)),
     isStale: json.optional(json.flag),
     fault: json.optional(json.text),
     migratesTo: json.optional(json.count),
@@ -37,18 +59,31 @@ const ROWS = json.list(
 )
 
 export const COMMAND = json.variants<ShardCommand>({
-  scan: { after: json.optional(json.text), withRecords: json.flag },
+  scan: { after: json.optional(json.text), withRecords: json.flag, forCut: json.optional(json.flag) },
   show: { id: json.text },
   check: { rows: ROWS },
   replace: { rows: ROWS },
+  post: { rows: ROWS },
 })
-export const REPLY = json.object<ShardReply>({ rows: ROWS, hasMore: json.optional(json.flag) })
+export const REPLY = json.object<ShardReply>({
+  rows: ROWS,
+  hasMore: json.optional(json.flag),
+  own: json.optional(ROWS),
+  owner: json.optional(json.uid),
+  cut: json.optional(json.count),
+  fence: json.optional(json.count),
+})
 
 const KEYS_BYTES = 40
 
 /** An upper bound on the encoded size of a row whose record has this many bytes. */
 export function rowBytes(id: string, recordBytes: number): number {
   return KEYS_BYTES + 3 * id.length + 4 * Math.ceil(recordBytes / 3)
+}
+
+export function entriesIn({ rows, own = [] }: ShardReply): Entry[] {
+  const bytesOf = (record?: string) => (record === undefined ? undefined : Buffer.from(record, 'base64'))
+  return [...rows, ...own].map(({ id, record }) => ({ id, state: bytesOf(record), isPassivated: true }))
 }
 
 export function base64Of(bytes: Uint8Array): string {

@@ -12,13 +12,21 @@ export const OPERATOR_LIMITS = {
   errorCharactersMax: 300,
   /** A message with more than one entity. This is below the lowest `messageBytesMax`. */
   messageBytes: 60 * 1024,
-  /** The shards of which a scan reads the first page at once. */
+  /** The shards that a list or an export reads at once. */
   scansMax: 4,
   /** How much an import reads ahead, and how many of its messages are in flight. */
   batchBytes: 1024 * 1024,
   writesMax: 32,
-  /** An imported state. In Base64 and with the rest of its batch, it fits the sender's buffer for one unit. */
-  stateBytesMax: 10 * 1024 * 1024,
+  /** A larger command is fetched in chunks. With the rest of its batch, this one fits the sender's buffer for a unit. */
+  commandBytesMax: 14 * 1024 * 1024,
+  chunkBytes: 1024 * 1024,
+  /** What an export reads before its first line, and what it counts for an entry beyond its bytes. */
+  readAheadBytes: 256 * 1024 * 1024,
+  entryOverheadBytes: 256,
+  /** What an export converts to lines in one turn of the event loop. */
+  sliceBytes: 128 * 1024,
+  /** The units that an export asks at once to prepare or confirm a cut. */
+  unitsAskedMax: 64,
   /** The pause between two attempts to reach the owner of a singleton or job. */
   askAgainMs: 200,
   /** How long a member may take to list the names that it declares. */

@@ -1,4 +1,4 @@
-/** Implements `cluster.operator.entities(name)` with commands to the shards. Its memory use is bounded. */
+/** Implements `cluster.operator.entities(name)` with commands to the shards. */
 
 import { SkeinError } from '../../../base/errors.js'
 import { text } from '../../../base/options/checks.js'
@@ -12,40 +12,46 @@ import {
   entityIdCheck,
   type ImportFinding,
   type StoredEntity,
+  type StoredMessage,
   staleText,
 } from '../../../cluster/entity-operator.js'
-import { textOf } from '../../../messaging/failures.js'
 import * as json from '../../../wire/json.js'
+import { atOnce } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'
 import { shardQuery } from '../delivery/protocol.js'
+import { isKeyEntry, writeOutgoing } from '../exactly-once/entries.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { shardNumberOf, type UnitSender } from '../sharding/proxy.js'
 import { recordedShardCount } from '../sharding/shard-count.js'
-import {
-  convertAt,
-  dateFromIso,
-  dateMarksOf,
-  datePathsIn,
-  isPlainDate,
-  reviveDates,
-} from '../state/json-dates.js'
-import { lostInJson } from '../state/losses.js'
-import { readRecord, writeRecord } from '../state/stored-record.js'
-import { copyOf } from '../state/values.js'
 import type { UnitService } from '../unit-service.js'
 import {
   base64Of,
   COMMAND,
+  entriesIn,
   REPLY,
   type Row,
   rowBytes,
   type ShardCommand,
   type ShardReply,
 } from './commands.js'
-import { OPERATOR_LIMITS as LIMITS, OPERATOR_LIMITS } from './limits.js'
-import { askSingleUnit, type OperatorPorts, storedRowsOf } from './single-units.js'
-import { storedRowsOfShard } from './stored-names.js'
+import { exportCut, type Source } from './export.js'
+import { OPERATOR_LIMITS as LIMITS } from './limits.js'
+import { draftsOf, lineOf, recordOf } from './lines.js'
+import { askSingleUnit, type OperatorPorts, storedEntriesOf } from './single-units.js'
+import { storedEntriesOfShard, storedNamesOf } from './stored-names.js'
+
+/** Exports every name that has stored state, as one cut. */
+export async function* exportAll(
+  sender: Pick<UnitSender, 'unit'>,
+  ports: OperatorPorts,
+  onStale: (id: string) => void,
+) {
+  const sources = (await storedNamesOf(ports)).flatMap(({ name, isDeclared }) =>
+    new LiveEntityOperator(name, sender, ports).sources(isDeclared),
+  )
+  for await (const [name, line] of exportCut(ports, sources, onStale)) yield { name, ...line }
+}
 
 export class LiveEntityOperator implements CheckingEntityOperator {
   onStale = (id: string) =>
@@ -60,17 +66,11 @@ export class LiveEntityOperator implements CheckingEntityOperator {
 
   /** Throws `ERR_SKEIN_INVALID_OPTION`. */
   constructor(name: string, sender: Pick<UnitSender, 'unit'>, ports: OperatorPorts) {
-    const { directory, units } = ports
     this.#ports = ports
     this.#name = text(UNIT_LIMITS.nameBytesMax)(name, 'name')
     this.#sender = sender
-    this.#logger = units.runtime.logger
-    const own = [...units.declared].find(({ offer }) => offer.group === name)
-    const hasRun = !name.includes(SHARD_SIGN) && directory.get(UNIT_PREFIX + name) !== undefined
-    const shards =
-      own?.offer.shards === 0
-        ? 0
-        : (recordedShardCount(directory, name) ?? own?.offer.shards ?? (hasRun ? 0 : undefined))
+    this.#logger = ports.units.runtime.logger
+    const shards = shardsOf(name, ports)
     if (shards === undefined)
       throw new InvalidOptionError(
         'name',
@@ -82,36 +82,59 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 
   async *list(options?: EntityScanOptions) {
-    for await (const rows of this.#scan(false, options))
+    for await (const rows of this.#scan(options))
       for (const { id, isRunning = false } of rows) yield { id, isRunning }
   }
 
-  async *export(options?: EntityScanOptions) {
-    for await (const rows of this.#scan(true, options)) yield* this.#entitiesIn(rows)
+  async *export(options?: EntityScanOptions, isDeclared = true) {
+    const sources = this.sources(isDeclared, afterIn(options))
+    for await (const [, line] of exportCut(this.#ports, sources, (id) => this.onStale(id))) yield line
   }
 
-  async *exportStored({ after }: EntityScanOptions) {
-    const { snapshots } = this.#ports
+  exportStored(options: EntityScanOptions) {
+    return this.export(options, false)
+  }
+
+  /** The earlier shards are in the cut too, because they may have handled messages of the later ones. */
+  sources(isDeclared: boolean, after = ''): Source[] {
+    const first = after === '' ? 0 : this.#shardOf(after)
+    return Array.from({ length: this.#shards }, (_, shard) => ({
+      name: this.#name,
+      unit: this.#unitOf(shard),
+      includes: (id) => shard > first || (shard === first && id > after),
+      prepare: async () =>
+        isDeclared ? this.#ask(shard, { type: 'scan', withRecords: true, forCut: true }) : undefined,
+      read: (page) => (page === undefined ? this.#readStored(shard) : this.#readPages(shard, page)),
+    }))
+  }
+
+  #readStored(shard: number) {
+    const { snapshots, units } = this.#ports
     if (snapshots === undefined)
       throw new InvalidOptionError(
         'name',
         this.#name,
         'a name that a member declares, because this node has no storage to read it from. Export through a node that has',
       )
-    if (this.#isSingle)
-      return yield* this.#entitiesIn(
-        after === undefined ? await storedRowsOf(snapshots, this.#name, this.#ports.units.runtime.clock) : [],
-      )
-    const first = after === undefined ? 0 : this.#shardOf(after)
-    for (let shard = first; shard < this.#shards; shard += 1) {
-      const rows = await storedRowsOfShard(snapshots, shardOf(this.#name, shard), this.#ports)
-      yield* this.#entitiesIn(rows.filter(({ id }) => shard > first || id > (after ?? '')))
+    const read = this.#isSingle ? storedEntriesOf : storedEntriesOfShard
+    return read(snapshots, this.#unitOf(shard), units.runtime.clock)
+  }
+
+  async #readPages(shard: number, first: ShardReply) {
+    const pages = [first]
+    for (let page = first; page.hasMore; pages.push(page)) {
+      page = await this.#ask(shard, { type: 'scan', after: page.rows.at(-1)?.id, withRecords: true })
+      for (const { id, isStale } of page.rows) if (isStale) this.onStale(id)
     }
+    return pages.flatMap(entriesIn)
   }
 
   async show(id: string): Promise<StoredEntity | undefined> {
-    const { rows } = await this.#ask(this.#shardOf(id), { type: 'show', id })
-    return [...this.#entitiesIn(rows)][0]
+    const shard = this.#shardOf(id)
+    const reply = await this.#ask(shard, { type: 'show', id })
+    if (reply.rows[0]?.isStale) this.onStale(id)
+    const [draft] = atOnce(draftsOf(entriesIn(reply)))
+    return draft?.record && lineOf(this.#name, this.#unitOf(shard), draft)
   }
 
   async delete(id: string): Promise<boolean> {
@@ -127,30 +150,36 @@ export class LiveEntityOperator implements CheckingEntityOperator {
         'an array or another iterable, such as export()',
       )
     const isArray = Array.isArray(entities)
-    if (isArray) for await (const batch of batchesOf(entities)) await this.#admit(batch)
+    if (isArray) for await (const batch of this.#batchesOf(entities)) await this.#admit(batch)
+    const senders = new Map<string, Row>()
     let count = 0
-    for await (const batch of batchesOf(entities)) {
+    for await (const batch of this.#batchesOf(entities)) {
       if (!isArray) await this.#admit(batch)
-      await this.#sendAll(batch, (shard, rows) => this.#ask(shard, { type: 'replace', rows }))
+      await this.#sendAll('replace', batch.rows.values())
+      for (const { id, outgoing } of batch.rows.values())
+        if (outgoing === undefined) senders.delete(id)
+        else senders.set(id, { id, outgoing })
       count += batch.count
     }
+    // Safety: a state that is imported later would overwrite the effect of a message.
+    await this.#sendAll('post', senders.values())
     return count
+  }
+
+  async post(entities: readonly StoredEntity[]): Promise<void> {
+    for await (const { rows } of this.#batchesOf(entities)) await this.#sendAll('post', rows.values())
   }
 
   async check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]> {
     const findings: ImportFinding[] = []
-    for await (const batch of batchesOf(entities))
-      for (const { id, fault, migratesTo } of await this.#findingsOf(batch))
-        findings.push({ index: batch.entries.get(id)!.index, fault, migratesTo })
+    for await (const { rows } of this.#batchesOf(entities))
+      for (const { id, fault, migratesTo } of await this.#sendAll('check', rows.values()))
+        findings.push({ index: rows.get(id)!.index, fault, migratesTo })
     return findings.sort((a, b) => a.index - b.index)
   }
 
-  #findingsOf(batch: Batch): Promise<readonly Row[]> {
-    return this.#sendAll(batch, (shard, rows) => this.#ask(shard, { type: 'check', rows }))
-  }
-
   async #admit(batch: Batch): Promise<void> {
-    const findings = await this.#findingsOf(batch)
+    const findings = await this.#sendAll('check', batch.rows.values())
     const refused = findings.find(({ fault }) => fault !== undefined)
     if (refused !== undefined)
       throw new InvalidOptionError(
@@ -171,37 +200,43 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 
   /** Settles only when no command is in flight, so that no write overtakes the caller's next step. */
-  async #sendAll(batch: Batch, send: (shard: number, rows: Row[]) => Promise<ShardReply>) {
-    const messages = this.#messagesOf(batch)
+  async #sendAll(type: RowsCommand, all: Iterable<Row>) {
+    const messages = this.#messagesOf(type, all)
     const replies: ShardReply[] = []
     while (messages.length > 0) {
-      const sent = messages.splice(0, LIMITS.writesMax).map(({ shard, rows }) => send(shard, rows))
+      const sent = messages
+        .splice(0, LIMITS.writesMax)
+        .map(({ shard, rows }) => this.#ask(shard, { type, rows }))
       await Promise.allSettled(sent)
       replies.push(...(await Promise.all(sent)))
     }
     return replies.flatMap((reply) => reply.rows)
   }
 
-  #messagesOf({ entries }: Batch) {
+  #messagesOf(type: RowsCommand, rows: Iterable<Row>) {
     const messages: { shard: number; rows: Row[]; bytes: number }[] = []
     const lastOfShard = new Map<number, (typeof messages)[number]>()
-    for (const [id, { record }] of entries) {
-      const [shard, bytes] = [this.#shardOf(id), rowBytes(id, record.length)]
+    for (const { id, record, keys, outgoing } of rows) {
+      if (type === 'check' && record === undefined) continue
+      const row =
+        type === 'post' ? { id, outgoing } : type === 'check' ? { id, record } : { id, record, keys }
+      const [shard, bytes] = [this.#shardOf(id), sizeOf(row)]
       let message = lastOfShard.get(shard)
       if (message === undefined || message.bytes + bytes > LIMITS.messageBytes) {
         message = { shard, rows: [], bytes: 0 }
         messages.push(message)
         lastOfShard.set(shard, message)
       }
-      message.rows.push({ id, record: base64Of(record) })
+      message.rows.push(row)
       message.bytes += bytes
     }
     return messages
   }
 
-  async *#scan(withRecords: boolean, options: EntityScanOptions = {}): AsyncGenerator<readonly Row[]> {
-    const start = new Reader(options, '', ['after']).optional('after', entityIdCheck, undefined)
-    const pageOf = (shard: number, after?: string) => this.#ask(shard, { type: 'scan', after, withRecords })
+  async *#scan(options?: EntityScanOptions): AsyncGenerator<readonly Row[]> {
+    const start = afterIn(options)
+    const pageOf = (shard: number, after?: string) =>
+      this.#ask(shard, { type: 'scan', after, withRecords: false })
     const first = start === undefined ? 0 : this.#shardOf(start)
     // Speed: a shard that is not running must start first, which takes many round trips.
     const firstPages: Promise<ShardReply>[] = []
@@ -221,6 +256,10 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     }
   }
 
+  #unitOf(shard: number): string {
+    return this.#isSingle ? this.#name : shardOf(this.#name, shard)
+  }
+
   #shardOf(id: string): number {
     return shardNumberOf(entityIdCheck(id, 'id'), this.#shards)
   }
@@ -228,8 +267,11 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   async #ask(shard: number, command: ShardCommand): Promise<ShardReply> {
     if (this.#isSingle) return askSingleUnit(this.#ports, this.#name, command)
     const unit = this.#sender.unit(shardOf(this.#name, shard))
-    const query = shardQuery(JSON.stringify(COMMAND.write(command)))
-    const reply = json.decode(REPLY, await unit.request(query, { idempotent: true }))
+    const send = (packed: Uint8Array) => unit.request(shardQuery(packed), { idempotent: true })
+    const reply = json.decode(
+      REPLY,
+      await this.#ports.units.parcels.send(json.encode(COMMAND, command), send),
+    )
     if (reply !== undefined) return reply
     throw new SkeinError(
       'ERR_SKEIN_REMOTE_ERROR',
@@ -237,92 +279,69 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     )
   }
 
-  *#entitiesIn(rows: readonly Row[]): Generator<StoredEntity> {
-    for (const { id, record, isStale } of rows) {
-      if (isStale === true) this.onStale(id)
-      if (record !== undefined) yield entityOf(id, Buffer.from(record, 'base64'))
+  async *#batchesOf(entities: Iterable<StoredEntity> | AsyncIterable<StoredEntity>): AsyncGenerator<Batch> {
+    const empty = (): Batch => ({ rows: new Map(), count: 0, bytes: 0 })
+    let [batch, index] = [empty(), 0]
+    for await (const entity of entities) {
+      const row = this.#rowOf(checkStoredEntity(entity))
+      batch.rows.set(row.id, { ...row, index: index++ })
+      batch.count += 1
+      batch.bytes += sizeOf(row)
+      if (batch.bytes < LIMITS.batchBytes) continue
+      yield batch
+      batch = empty()
     }
+    yield batch
+  }
+
+  /** Throws `ERR_SKEIN_INVALID_OPTION`. */
+  #rowOf(entity: StoredEntity): Row {
+    const [{ id, keys = [], messages = [] }, record] = [entity, recordOf(entity)]
+    if (keys.length + messages.length > 0 && this.#ports.units.exchange?.isMixed)
+      throw new InvalidOptionError(
+        'entity',
+        id,
+        'no messages or keys while a member runs 0.9.0; upgrade it first',
+      )
+    if (!keys.every(({ base64 }) => isKeyEntry(Buffer.from(base64, 'base64'))))
+      throw new InvalidOptionError('entity', id, 'keys as an export has printed them')
+    const outgoing = messages.length === 0 ? undefined : messages.map((one) => this.#entryOf(id, one))
+    return { id, record: record && base64Of(record), keys, outgoing }
+  }
+
+  #entryOf(sender: string, { name = this.#name, id: entity, base64, ...rest }: StoredMessage): string {
+    const shards = entity === undefined ? 0 : shardsOf(name, this.#ports)
+    if (entity !== undefined && !shards)
+      throw new InvalidOptionError(
+        'entity',
+        sender,
+        `no message to ${JSON.stringify(name)}, which is no sharded type here; declare it, or remove the message`,
+      )
+    const unit = shards ? shardOf(name, shardNumberOf(entity!, shards)) : name
+    return base64Of(writeOutgoing({ ...rest, sender, unit, entity }, Buffer.from(base64, 'base64')))
   }
 }
 
+type RowsCommand = 'check' | 'replace' | 'post'
+
 interface Batch {
-  /** By id. If an id is repeated, its last state wins. */
-  readonly entries: Map<string, { readonly index: number; readonly record: Uint8Array }>
+  /** By id. If an id is repeated, its last line wins. */
+  readonly rows: Map<string, Row & { readonly index: number }>
   count: number
   bytes: number
 }
 
-async function* batchesOf(
-  entities: Iterable<StoredEntity> | AsyncIterable<StoredEntity>,
-): AsyncGenerator<Batch> {
-  const empty = (): Batch => ({ entries: new Map(), count: 0, bytes: 0 })
-  let [batch, index] = [empty(), 0]
-  for await (const entity of entities) {
-    const record = recordOf(checkStoredEntity(entity))
-    batch.entries.set(entity.id, { index: index++, record })
-    batch.count += 1
-    batch.bytes += rowBytes(entity.id, record.length)
-    if (batch.bytes < LIMITS.batchBytes) continue
-    yield batch
-    batch = empty()
-  }
-  yield batch
+/** Zero for a singleton or job, and undefined for an unknown name. */
+function shardsOf(name: string, { directory, units }: OperatorPorts): number | undefined {
+  const own = [...units.declared].find(({ offer }) => offer.group === name)?.offer.shards
+  const hasRun = !name.includes(SHARD_SIGN) && directory.get(UNIT_PREFIX + name) !== undefined
+  return own === 0 ? 0 : (recordedShardCount(directory, name) ?? own ?? (hasRun ? 0 : undefined))
 }
 
-// Converts between an entity's stored record and its exported form, without loss.
-
-function entityOf(id: string, record: Uint8Array): StoredEntity {
-  const { body, version, alarmAtMs, deleted, declared } = readRecord(record)
-  const dated = reviveDates(json.parse(body), body)
-  const marks = dateMarksOf(dated)
-  const state = marks === '' ? dated : json.parse(body)
-  // Parsing changes some JSON of hand-written snapshots, such as 64-bit integers.
-  const isExact = state !== undefined && Buffer.from(JSON.stringify(dated) + marks).equals(body)
-  return {
-    id,
-    ...(isExact ? { state } : { base64: base64Of(body) }),
-    ...(version > 0 && { version }),
-    ...(alarmAtMs !== undefined && { alarmAtMs }),
-    ...(deleted !== undefined && { deletedFields: deleted }),
-    ...(declared !== undefined && { declaredFields: declared }),
-    ...(isExact && marks !== '' && { dateFields: datePathsIn(dated) }),
-  }
+function afterIn(options: EntityScanOptions = {}): string | undefined {
+  return new Reader(options, '', ['after']).optional('after', entityIdCheck, undefined)
 }
 
-/** Throws `ERR_SKEIN_INVALID_OPTION`. */
-function recordOf({
-  id,
-  state,
-  base64,
-  version = 0,
-  alarmAtMs,
-  deletedFields,
-  declaredFields,
-  dateFields,
-}: StoredEntity): Uint8Array {
-  const body = base64 === undefined ? encode(id, state, dateFields) : Buffer.from(base64, 'base64')
-  if (body.length > OPERATOR_LIMITS.stateBytesMax)
-    throw new InvalidOptionError('entity', id, `a state of at most ${OPERATOR_LIMITS.stateBytesMax} bytes`)
-  return writeRecord({ body, version, alarmAtMs, deleted: deletedFields, declared: declaredFields })
-}
-
-function encode(id: string, given: unknown, dateFields: StoredEntity['dateFields']): Uint8Array {
-  const state = dateFields === undefined ? given : copyOf(given)
-  for (const path of dateFields ?? [])
-    if (convertAt(state, [path], (value) => (isPlainDate(value) ? value : dateFromIso(value))) === 0)
-      throw new InvalidOptionError(
-        'entity',
-        id,
-        `a time with an offset, such as 2030-01-02T03:04:05Z, in ${['state', ...path].join('.')}, or dateFields without that path`,
-      )
-  let fault: string
-  try {
-    const bytes = Buffer.from(JSON.stringify(state) + dateMarksOf(state))
-    const loss = lostInJson(state)
-    if (loss === undefined) return bytes
-    fault = `it would change ${['state', ...loss.path].join('.')}`
-  } catch (error) {
-    fault = textOf(error)
-  }
-  throw new InvalidOptionError('entity', id, `a state that JSON preserves (${fault})`)
+function sizeOf({ record = '', ...rest }: Row): number {
+  return rowBytes('', 0) + record.length + Buffer.byteLength(JSON.stringify(rest))
 }

@@ -1,6 +1,7 @@
 /** Executes an operator's commands on the owner of a shard. */
 import type { ShellClock } from '../../../base/time/clock.js'
 import * as json from '../../../wire/json.js'
+import type { MessageTable } from '../exactly-once/message-table.js'
 import type { EntityInfo } from '../sharding/entity-list.js'
 import type { StateType } from '../state/state-type.js'
 import type { RefuseLate } from '../unit.js'
@@ -15,13 +16,19 @@ import {
 } from './commands.js'
 import { checkImport } from './import-check.js'
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
+import type { Parcels } from './parcels.js'
+import { cutOf, ownRowsOf, post, replaceOwn } from './table-commands.js'
 
 export interface CommandPorts {
   readonly clock: ShellClock
   readonly isPersisted: boolean
   readonly type?: StateType | undefined
+  readonly operated?:
+    | (() => { readonly parcels: Parcels; readonly table: MessageTable | undefined })
+    | undefined
   isHere(id: string): boolean
   all(): Iterable<EntityInfo>
+  running(): readonly string[]
   isRunning(id: string): boolean
   /** The latest record, which may not be saved yet. */
   peek(id: string): Uint8Array | undefined
@@ -30,7 +37,12 @@ export interface CommandPorts {
   isStale(id: string): boolean
   read(id: string): Promise<Uint8Array | undefined>
   /** Resolves with true if the entity had a record. */
-  replace(id: string, record: Uint8Array | undefined, refuseLate: RefuseLate): Promise<boolean>
+  replace(
+    id: string,
+    record: Uint8Array | undefined,
+    refuseLate: RefuseLate,
+    alongside: () => void,
+  ): Promise<boolean>
 }
 
 export class ShardCommands {
@@ -41,23 +53,40 @@ export class ShardCommands {
 
   /** Borrows `query`. Returns undefined if it is not a command. */
   answer(query: Uint8Array, refuseLate: RefuseLate): Promise<Uint8Array> | undefined {
+    const parcels = this.ports.operated?.().parcels
+    if (parcels?.isTicket(query))
+      return parcels.unpack(query).then((whole) => this.answer(whole, refuseLate)!)
     const command = json.decode(COMMAND, query)
-    return command && this.#execute(command, refuseLate).then((reply) => json.encode(REPLY, reply))
+    const answer = command && this.#execute(command, refuseLate).then((reply) => json.encode(REPLY, reply))
+    return answer?.then((bytes) => parcels?.packResponse(bytes) ?? bytes)
   }
 
   async #execute(command: ShardCommand, refuseLate: RefuseLate): Promise<ShardReply> {
     const { ports } = this
+    const table = ports.operated?.().table
     refuseLate()
     if (command.type === 'scan' && !command.withRecords) return this.#page(command.after, false)
     if (!ports.isPersisted)
       throw new Error('these entities have no saved state; declare them with state or remember')
-    if (command.type === 'show') return this.#readAll({ rows: [command] })
+    if (command.type === 'show') {
+      await ports.refresh([command.id])
+      const own = table && ownRowsOf(table, command.id)
+      return { rows: [await this.#read(command.id)], own }
+    }
+    if (command.type === 'scan' && command.forCut && table !== undefined) {
+      const ids = ports.running()
+      await ports.refresh(ids)
+      return cutOf(table, ids.filter(ports.isStale))
+    }
     if (command.type === 'scan') return this.#readAll(this.#page(command.after, true))
     if (command.type === 'check') return { rows: await this.#check(command.rows) }
     if (!command.rows.every(({ id }) => ports.isHere(id)))
       throw new Error('an entity is in another shard here; use the same number of shards on all members')
-    const replace = ({ id, record }: Row) =>
-      ports.replace(id, record === undefined ? undefined : Buffer.from(record, 'base64'), refuseLate)
+    if (command.type === 'post') return post(table, command.rows)
+    const replace = (row: Row) => {
+      const record = row.record === undefined ? undefined : Buffer.from(row.record, 'base64')
+      return ports.replace(row.id, record, refuseLate, () => table && replaceOwn(table, row))
+    }
     const hadRecord = await Promise.all(command.rows.map(replace))
     return { rows: command.rows.flatMap(({ id }, at) => (hadRecord[at] ? { id } : [])) }
   }
@@ -73,6 +102,7 @@ export class ShardCommands {
     return findings
   }
 
+  /** Only an export through a member of 0.9.0 reads pages of records. */
   async #readAll(page: ShardReply): Promise<ShardReply> {
     const ids = page.rows.map(({ id }) => id)
     await this.ports.refresh(ids)

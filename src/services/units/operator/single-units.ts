@@ -11,56 +11,64 @@ import { memberByUid } from '../../../membership/model/member-index.js'
 import * as json from '../../../wire/json.js'
 import type { WorkPermit } from '../../coordination/permit.js'
 import type { Directory } from '../../directory/directory.js'
+import { type Entry, isOwn } from '../../snapshots/format/entity-table.js'
 import type { ReplicatedStore } from '../../snapshots/replication/replicated-snapshots.js'
 import type { SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
-import { locate, UNIT_PREFIX } from '../delivery/locate.js'
+import { fenceIn, locate, UNIT_PREFIX } from '../delivery/locate.js'
 import { SingleTable } from '../exactly-once/single-table.js'
 import type { UnitSupervisor } from '../lifecycle/supervisor.js'
-import { readRecord } from '../state/stored-record.js'
 import type { UnitService } from '../unit-service.js'
-import { base64Of, COMMAND, REPLY, type Row, type ShardCommand, type ShardReply } from './commands.js'
+import { base64Of, COMMAND, REPLY, type ShardCommand, type ShardReply } from './commands.js'
 import { checkImport } from './import-check.js'
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
+import { cutOf, post } from './table-commands.js'
 
 const TOPIC = 'skein:unit-command'
 const REQUEST = json.object({ unit: json.text, command: COMMAND })
 
 export interface OperatorPorts {
-  readonly units: Pick<UnitService, 'declared' | 'runtime' | 'supervisor' | 'imports'>
+  readonly units: Pick<
+    UnitService,
+    'declared' | 'runtime' | 'supervisor' | 'imports' | 'parcels' | 'exchange'
+  >
   readonly directory: Directory
   readonly coordination: { readonly permit: Pick<WorkPermit, 'isValid'> }
   /** Undefined if this node has no storage. */
   readonly snapshots: SnapshotStore | undefined
 }
 
-/** Handles a request of a member. The response is `null` if this node cannot answer it yet. */
+/** Handles a request of a member. The response is `refusal` if this node cannot answer it yet. */
 export function serveMembers(
   { cluster }: ServiceRuntime,
   topic: string,
-  answer: (bytes: Uint8Array) => Promise<Uint8Array | undefined> | Uint8Array,
+  answer: (bytes: Uint8Array) => Promise<Uint8Array | undefined> | Uint8Array | undefined,
+  refusal = 'null',
 ): void {
   cluster.handle(topic, async (bytes, { from }) => {
     const isMember = memberByUid(cluster.state.members, from.uid) !== undefined
-    return (isMember ? await answer(bytes) : undefined) ?? 'null'
+    return (isMember ? await answer(bytes) : undefined) ?? refusal
   })
 }
 
 export function serveSingleUnits(ports: OperatorPorts): void {
   serveMembers(ports.units.runtime, TOPIC, async (bytes) => {
-    const request = json.decode(REQUEST, bytes)
+    const { parcels } = ports.units
+    const request = json.decode(REQUEST, parcels.isTicket(bytes) ? await parcels.unpack(bytes) : bytes)
     const supervisor = request && ports.units.supervisor(request.unit)
     const wait = supervisor?.status.wait?.reason
     if (supervisor === undefined || wait === 'state' || wait === 'stop') return undefined
-    const rows = await execute(ports, supervisor, request!.command)
+    const reply = await execute(ports, supervisor, request!.command)
     // Safety: without the permit, another node may own the unit and have a later state.
-    return rows && ports.coordination.permit.isValid ? json.encode(REPLY, { rows }) : undefined
+    return reply && ports.coordination.permit.isValid
+      ? parcels.packResponse(json.encode(REPLY, reply))
+      : undefined
   })
 }
 
 /** Follows the unit to its owner, as a request does. Every command is idempotent. */
 export async function askSingleUnit(
-  { units: { runtime }, directory }: OperatorPorts,
+  { units: { runtime, parcels }, directory }: OperatorPorts,
   unit: string,
   command: ShardCommand,
 ): Promise<ShardReply> {
@@ -74,8 +82,8 @@ export async function askSingleUnit(
   for (; clock.nowMs() < untilMs; await sleep(clock, LIMITS.askAgainMs)) {
     const { isAvailable, uid } = locate(directory.get(UNIT_PREFIX + unit), cluster.state)
     const timeoutMs = Math.ceil(untilMs - clock.nowMs())
-    const answer =
-      isAvailable && (await cluster.request({ uid: uid! }, TOPIC, request, { timeoutMs }).catch(unlessLost))
+    const send = (packed: Uint8Array) => cluster.request({ uid: uid! }, TOPIC, packed, { timeoutMs })
+    const answer = isAvailable && (await parcels.send(request, send).catch(unlessLost))
     const reply = answer && json.decode(REPLY, answer)
     if (reply) return reply
   }
@@ -85,14 +93,14 @@ export async function askSingleUnit(
   )
 }
 
-/** The newest record of a singleton or job. An untouched initial state is none. */
-export async function storedRowsOf(
+/** The entries of the newest snapshot of a singleton or job. The first is its state. */
+export async function storedEntriesOf(
   snapshots: SnapshotStore,
   unit: string,
   clock: ShellClock,
-): Promise<Row[]> {
-  const { record: bytes } = await SingleTable.load(await newestSnapshotOf(snapshots, unit), clock)
-  return bytes === undefined || readRecord(bytes).isInitial ? [] : [{ id: unit, record: base64Of(bytes) }]
+): Promise<Entry[]> {
+  const table = await SingleTable.load(await newestSnapshotOf(snapshots, unit), clock)
+  return [...table.freeze(unit).entries()]
 }
 
 export async function newestSnapshotOf(
@@ -110,37 +118,56 @@ export async function newestSnapshotOf(
 
 /** Resolves with undefined if the unit has left this node, or cannot be read yet. */
 async function execute(
-  { units, snapshots }: OperatorPorts,
+  ports: OperatorPorts,
   supervisor: UnitSupervisor,
   command: ShardCommand,
-): Promise<readonly Row[] | undefined> {
-  const { name } = supervisor
+): Promise<ShardReply | undefined> {
+  const [{ units }, { name }] = [ports, supervisor]
   const program = [...units.declared].find(({ offer }) => offer.group === name)?.program
   if (!program?.isPersisted) throw new Error(`${name} has no saved state; declare it with state`)
   if (command.type === 'show' || command.type === 'scan') {
-    if (command.type === 'show' ? command.id !== name : command.after !== undefined) return []
+    if (command.type === 'show' ? command.id !== name : command.after !== undefined) return { rows: [] }
     if (command.type === 'scan' && !command.withRecords)
-      return [{ id: name, isRunning: supervisor.isRunning }]
-    const isStale = await supervisor.save('automatic').then(
-      () => undefined,
-      () => true,
-    )
-    const rows = await storedRowsOf(snapshots!, name, units.runtime.clock).catch((error) => {
-      // A holder has left during the read. The caller asks again.
-      if (!isSkeinError(error, 'ERR_SKEIN_STORAGE') || !error.retryable) throw error
-    })
-    return !rows || supervisor.status.state === 'stopping'
-      ? undefined
-      : rows.map((row) => ({ ...row, isStale }))
+      return { rows: [{ id: name, isRunning: supervisor.isRunning }] }
+    return read(ports, supervisor, command.type === 'scan' && command.forCut === true)
   }
   const other = command.rows.find(({ id }) => id !== name)
   const fault = `${name} is a singleton or job, so its only id is ${JSON.stringify(name)}`
-  if (other !== undefined && command.type === 'check') return [{ id: other.id, fault }]
+  if (other !== undefined && command.type === 'check') return { rows: [{ id: other.id, fault }] }
   if (other !== undefined) throw new Error(fault)
-  const record = command.rows.at(-1)?.record
-  if (record === undefined) throw new Error(`the state of ${name} cannot be deleted; import another instead`)
-  const bytes = Buffer.from(record, 'base64')
-  if (command.type === 'replace') return (await units.imports.replace(supervisor, bytes)) ? [] : undefined
-  const finding = program.stateType && (await checkImport(program.stateType, name, bytes))
-  return finding === undefined ? [] : [finding]
+  const table = supervisor.isRunning ? supervisor.turns?.table : undefined
+  if (command.type === 'post')
+    return table?.unit.signal.aborted === false ? post(table, command.rows) : undefined
+  const { record, keys } = command.rows.at(-1) ?? {}
+  if (record === undefined && keys === undefined)
+    throw new Error(`the state of ${name} cannot be deleted; import another instead`)
+  const bytes = record === undefined ? undefined : Buffer.from(record, 'base64')
+  if (command.type === 'replace')
+    return (await units.imports.replace(supervisor, bytes, keys)) ? { rows: [] } : undefined
+  const finding = bytes && program.stateType && (await checkImport(program.stateType, name, bytes))
+  return { rows: finding === undefined ? [] : [finding] }
+}
+
+async function read(
+  { units, snapshots, directory }: OperatorPorts,
+  supervisor: UnitSupervisor,
+  forCut: boolean,
+): Promise<ShardReply | undefined> {
+  const { name, turns } = supervisor
+  const fence = fenceIn(directory.get(UNIT_PREFIX + name))
+  const isStale = await supervisor.save('automatic').then(
+    () => undefined,
+    () => true,
+  )
+  const entries = await storedEntriesOf(snapshots!, name, units.runtime.clock).catch((error) => {
+    // A holder has left during the read. The caller asks again.
+    if (!isSkeinError(error, 'ERR_SKEIN_STORAGE') || !error.retryable) throw error
+  })
+  if (!entries || supervisor.status.state === 'stopping' || turns !== supervisor.turns) return undefined
+  const all = entries.flatMap(({ id, state }) => (state ? { id, record: base64Of(state) } : []))
+  // A job whose first snapshot has failed has nothing that it could save for a cut.
+  if (forCut && turns?.table && !(isStale && all.length === 0))
+    return cutOf(turns.table, isStale ? [name] : [])
+  const rows = all.filter(({ id }) => !isOwn(id)).map((row) => ({ ...row, isStale }))
+  return { rows, own: all.filter(({ id }) => isOwn(id)), fence }
 }

@@ -1,14 +1,14 @@
 /** Finds every name that has stored state, for `skein entities export --all`. */
 
 import { isSkeinError } from '../../../base/errors.js'
+import type { ShellClock } from '../../../base/time/clock.js'
 import type { StoredName } from '../../../cluster/entity-operator.js'
 import * as json from '../../../wire/json.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
-import { isOwn, readTable } from '../../snapshots/format/entity-table.js'
+import { type Entry, readTable } from '../../snapshots/format/entity-table.js'
 import type { SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { LOCK_TABLE_UNIT, SHARD_SIGN } from '../allocation/offer.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'
-import { base64Of, type Row } from './commands.js'
 import { OPERATOR_LIMITS } from './limits.js'
 import { newestSnapshotOf, type OperatorPorts, serveMembers } from './single-units.js'
 
@@ -49,16 +49,12 @@ export async function storedNamesOf(ports: OperatorPorts): Promise<StoredName[]>
   return [...names.keys()].sort().map((name) => ({ name, isDeclared: names.get(name)! }))
 }
 
-/** The entities in the newest snapshot of a shard, by id. */
-export async function storedRowsOfShard(
+/** The entries in the newest snapshot of a shard. */
+export async function storedEntriesOfShard(
   snapshots: SnapshotStore,
   shard: string,
-  ports: OperatorPorts,
-): Promise<Row[]> {
+  clock: ShellClock,
+): Promise<Iterable<Entry>> {
   const table = (await newestSnapshotOf(snapshots, shard)) ?? new Uint8Array()
-  const entries = await inSlices(readTable(table), ports.units.runtime.clock)
-  return [...entries.keys()].sort().flatMap((id) => {
-    const { state } = entries.get(id)!
-    return state === undefined || isOwn(id) ? [] : { id, record: base64Of(state) }
-  })
+  return (await inSlices(readTable(table), clock)).values()
 }

@@ -21,12 +21,22 @@ interface Undo {
   next: Undo | undefined
 }
 
+/** The entries of a table as they were at one moment. */
+export interface FrozenEntries {
+  entries(): Iterable<Entry>
+  /** Call it once. */
+  release(): void
+}
+
 export class EntityStates implements UnitState {
   /** Called when the state of an entity is replaced or deleted. */
   onChange: (id: string, state: State) => void = () => {}
   readonly #clock: ShellClock
   #entries = new Map<string, Entry>()
   #undo: Undo = { entries: new Map(), next: undefined }
+  /** A second log, for `freeze`. Its links are rare, so it does not keep every saved version of an entry. */
+  #frozen: Undo | undefined
+  #frozenCount = 0
   #revision = 0
   #size = 0
   #passivatedCount = 0
@@ -115,6 +125,17 @@ export class EntityStates implements UnitState {
     }
   }
 
+  freeze(): FrozenEntries {
+    const undo: Undo = { entries: new Map(), next: undefined }
+    if (this.#frozen !== undefined) this.#frozen.next = undo
+    this.#frozen = undo
+    this.#frozenCount += 1
+    const release = () => {
+      if (--this.#frozenCount === 0) this.#frozen = undefined
+    }
+    return { entries: () => this.#entriesBefore(undo), release }
+  }
+
   /** The entries as they were when `first` began. Changes during the iteration do not affect it. */
   *#entriesBefore(first: Undo): Generator<Entry> {
     const former = new Map<string, Entry | undefined>()
@@ -126,6 +147,7 @@ export class EntityStates implements UnitState {
 
   #replace(id: string, last: Entry | undefined, next: Entry | undefined): void {
     if (!this.#undo.entries.has(id)) this.#undo.entries.set(id, last)
+    if (this.#frozen?.entries.has(id) === false) this.#frozen.entries.set(id, last)
     if (next === undefined) this.#entries.delete(id)
     else this.#entries.set(id, next)
     this.#adjustTotals(last, -1)

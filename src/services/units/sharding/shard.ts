@@ -23,7 +23,7 @@ import type { UnitStorage } from '../exactly-once/message-table.js'
 import { abandoned, isCode } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { Activity, FaultTracker } from '../operator/fault-tracker.js'
-import { ShardCommands } from '../operator/shard-commands.js'
+import { type CommandPorts, ShardCommands } from '../operator/shard-commands.js'
 import { released, type TurnResult, throwing } from '../state/held-response.js'
 import { SaveGate } from '../state/save-gate.js'
 import type { StateType } from '../state/state-type.js'
@@ -84,6 +84,7 @@ export interface EntityPorts {
   readonly snapshotIdle: boolean | number
   /** See `ShardedOptions`. */
   readonly abandonAfterMs?: number | undefined
+  readonly operated?: CommandPorts['operated']
   /** Whether the entity belongs to this shard. */
   isHere(id: string): boolean
   /** Reports the failure of one entity. The others keep running. */
@@ -218,7 +219,12 @@ export class Entities {
   }
 
   /** Stops the entity after its queued messages, and saves another record or none. True if it had one. */
-  async replaceStored(id: string, record: Uint8Array | undefined, refuseLate?: RefuseLate): Promise<boolean> {
+  async replaceStored(
+    id: string,
+    record: Uint8Array | undefined,
+    refuseLate?: RefuseLate,
+    alongside?: () => void,
+  ): Promise<boolean> {
     const [resident, copy] = [this.#residentOf(id), copyOf(record)]
     const replaced = await resident.mailbox.turn(async () => {
       if (this.#context.signal.aborted) throw new RequestDeclined()
@@ -226,6 +232,7 @@ export class Entities {
       await resident.instance?.stop('passivating').catch((error) => this.#ports.failed(id, error))
       const last = this.#states.of(id)
       if (this.#gate !== undefined) this.#states.put(id, copy, true)
+      alongside?.()
       this.#ports.faults?.recovered('load', this.#context.name, id)
       return last
     })
@@ -548,6 +555,7 @@ export class Entities {
       isPersisted: this.#gate !== undefined,
       all: () => this.#all(),
       isRunning: (id) => this.#residents.get(id)?.entity !== undefined,
+      running: () => [...this.#residents.keys()],
       peek: (id) => this.#states.of(id),
       refresh: (ids) => this.#refresh(ids),
       isStale: (id) => this.#residents.get(id)?.isStale === true,

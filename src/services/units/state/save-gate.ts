@@ -11,6 +11,8 @@ interface Change {
 }
 
 export class SaveGate {
+  /** The failed saves for which a response has waited. Each may have undone changes. */
+  failures = 0
   readonly #unsaved = new Map<string, Change>()
   /** Until this owner has written, a failed save of an earlier one can still replace any record (P1). */
   #hasWritten = false
@@ -42,6 +44,7 @@ export class SaveGate {
         this.#forget(id, change)
       },
       () => {
+        this.failures += 1
         if (change?.saving === saving) change.saving = undefined
       },
     )

@@ -1,0 +1,231 @@
+/**
+ * Exports units as one consistent cut (E12 to E15):
+ *
+ * 1. The owner of each unit names its fencing token and the last cut of its node.
+ * 2. All these nodes take a higher cut.
+ * 3. Each unit confirms that it still runs with that token. So any successor starts after all nodes have taken the cut.
+ * 4. The exporter reads the checkpoints. Until it has yielded a line, any failure only makes it start again.
+ */
+import type { Uid } from '../../../base/address.js'
+import { isSkeinError, SkeinError } from '../../../base/errors.js'
+import { backoffMs, sleep } from '../../../base/time/delays.js'
+import type { StoredEntity } from '../../../cluster/entity-operator.js'
+import { textOf } from '../../../messaging/failures.js'
+import * as json from '../../../wire/json.js'
+import { inSlices, turnEnds } from '../../snapshots/changes/slices.js'
+import { type Entry, entryBytes, readTable } from '../../snapshots/format/entity-table.js'
+import { DELIVERY_LIMITS } from '../delivery/limits.js'
+import { isHandledIn, receiptsIn } from '../exactly-once/entries.js'
+import { ONCE_LIMITS } from '../exactly-once/limits.js'
+import type { ShardReply } from './commands.js'
+import { OPERATOR_LIMITS as LIMITS } from './limits.js'
+import { draftsOf, lineOf } from './lines.js'
+import { PARCEL_TOPIC } from './parcels.js'
+import { type OperatorPorts, serveMembers } from './single-units.js'
+
+const TOPIC = 'skein:unit-cut'
+const ACTIONS = ['take', 'confirm', 'read', 'readReceipts'] as const
+const REQUEST = json.object({
+  action: json.oneOf(...ACTIONS),
+  cut: json.count,
+  unit: json.text,
+  fence: json.count,
+})
+/** What `serveMembers` sends in place of no answer. */
+const REFUSAL = Buffer.from('null')
+
+export function serveCuts({ units }: OperatorPorts): void {
+  serveMembers(units.runtime, PARCEL_TOPIC, (request) => units.parcels.chunkFor(request), '')
+  serveMembers(units.runtime, TOPIC, async (bytes) => {
+    const [request, cuts] = [json.decode(REQUEST, bytes), units.exchange?.cuts]
+    if (request === undefined || cuts === undefined) return undefined
+    const { action, cut, unit, fence } = request
+    cuts.advance(cut)
+    if (action === 'take') return cuts.keep(cut) && new Uint8Array()
+    if (action === 'confirm') return (await cuts.confirm(cut, unit, fence)) ? new Uint8Array() : undefined
+    const table = await cuts.read(cut, unit, action === 'readReceipts')
+    return table && units.parcels.packResponse(table, LIMITS.messageBytes)
+  })
+}
+
+/** A shard, singleton or job to export. */
+export interface Source {
+  readonly name: string
+  readonly unit: string
+  /** Whether the export has the line of this id. */
+  includes(id: string): boolean
+  /** Step 1. Undefined if no member declares the unit. */
+  prepare(): Promise<ShardReply | undefined>
+  /** Reads a unit that has no checkpoint: it does not run, has no table, or its owner is of 0.9.0. */
+  read(prepared: ShardReply | undefined): Promise<Iterable<Entry>>
+}
+
+type Entries = ReadonlyMap<string, Entry>
+
+export async function* exportCut(
+  ports: OperatorPorts,
+  sources: readonly Source[],
+  onStale: (id: string) => void,
+): AsyncGenerator<readonly [name: string, line: StoredEntity]> {
+  const { clock } = ports.units.runtime
+  const cut = await takeCut(ports, sources)
+  const incomplete = (error: unknown) => {
+    throw failure(`the export is incomplete, because it exceeds ${LIMITS.readAheadBytes} bytes and`, error)
+  }
+  let bytes = 0
+  for (const source of sources) {
+    const { name, unit } = source
+    for (const { id, isStale } of cut.prepared.get(unit)?.rows ?? []) if (isStale) onStale(id)
+    const entries = await cut.entriesOf(source).catch(incomplete)
+    for (const draft of await inSlices(draftsOf(entries.values()), clock)) {
+      if (!source.includes(draft.id)) continue
+      const pending = []
+      for (const message of draft.outgoing) {
+        const receipts = await cut.receiptsOf(message.head.unit).catch(incomplete)
+        if (!isHandledIn(receipts, unit, message.number)) pending.push(message)
+      }
+      const line = lineOf(name, unit, { ...draft, outgoing: pending })
+      if (line !== undefined) yield [name, line]
+      bytes += LIMITS.entryOverheadBytes + (draft.record?.length ?? 0)
+      if (bytes < LIMITS.sliceBytes) continue
+      bytes = 0
+      cut.keep()
+      await turnEnds(clock.loop)
+    }
+  }
+}
+
+async function takeCut(ports: OperatorPorts, sources: readonly Source[]): Promise<ExportedCut> {
+  const { clock } = ports.units.runtime
+  let untilMs: number | undefined
+  for (let retries = 0; ; retries += 1) {
+    const cut = new ExportedCut(ports, sources)
+    await inGroups(sources, async (source) => void cut.prepared.set(source.unit, await source.prepare()))
+    try {
+      await cut.take()
+      return cut
+    } catch (error) {
+      untilMs ??= clock.nowMs() + DELIVERY_LIMITS.unitTimeoutMs
+      if (isSkeinError(error, 'ERR_SKEIN_CLOSED') || isSkeinError(error, 'ERR_SKEIN_INVALID_OPTION'))
+        throw error
+      if (clock.nowMs() >= untilMs)
+        throw failure(
+          `the export has started again for ${DELIVERY_LIMITS.unitTimeoutMs} ms, because it`,
+          error,
+        )
+    }
+    await sleep(clock, backoffMs(LIMITS.askAgainMs, DELIVERY_LIMITS.retryMaxMs, retries))
+  }
+}
+
+class ExportedCut {
+  /** The results of step 1, by unit. */
+  readonly prepared = new Map<string, ShardReply | undefined>()
+  readonly #sources: ReadonlyMap<string, Source>
+  readonly #readAhead = new Map<string, Entries>()
+  readonly #receipts = new Map<string, Entries>()
+  readonly #owners = new Set<Uid>()
+  #number = 0
+  #keptAtMs = 0
+
+  constructor(
+    private readonly ports: OperatorPorts,
+    sources: readonly Source[],
+  ) {
+    this.#sources = new Map(sources.map((source) => [source.unit, source]))
+  }
+
+  /** Steps 2 to 4, up to `readAheadBytes`. */
+  async take(): Promise<void> {
+    const sources = [...this.#sources.values()]
+    for (const { owner, cut = 0 } of [...this.prepared.values()].flatMap((reply) => reply ?? [])) {
+      if (owner !== undefined) this.#owners.add(owner)
+      this.#number = Math.max(this.#number, cut + 1)
+    }
+    await this.#tellOwners()
+    await inGroups(sources, (source) => this.#confirm(source))
+    let bytes = 0
+    const readAhead = async (source: Source) => {
+      if (bytes >= LIMITS.readAheadBytes) return
+      const entries = await this.entriesOf(source)
+      for (const entry of entries.values()) bytes += LIMITS.entryOverheadBytes + entryBytes(entry)
+      this.#readAhead.set(source.unit, entries)
+      this.keep()
+    }
+    await inGroups(sources, readAhead, LIMITS.scansMax)
+  }
+
+  /** Call it as the export advances, so that the owners keep the checkpoints that it has not read. */
+  keep(): void {
+    const isDue = this.ports.units.runtime.clock.nowMs() > this.#keptAtMs + ONCE_LIMITS.cutMs / 4
+    // A lost checkpoint fails its read.
+    if (isDue) this.#tellOwners().catch(() => {})
+  }
+
+  async entriesOf(source: Source): Promise<Entries> {
+    const entries = this.#readAhead.get(source.unit) ?? (await this.#read(source, 'read'))
+    this.#readAhead.delete(source.unit)
+    return entries
+  }
+
+  /** Undefined for a unit that is not in the export. */
+  async receiptsOf(unit: string): Promise<Entries | undefined> {
+    const source = this.#sources.get(unit)
+    if (source !== undefined && !this.#receipts.has(unit)) await this.#read(source, 'readReceipts')
+    return this.#receipts.get(unit)
+  }
+
+  #tellOwners(): Promise<void> {
+    this.#keptAtMs = this.ports.units.runtime.clock.nowMs()
+    return inGroups([...this.#owners], (owner) => this.#ask('take', 'a node', { owner }))
+  }
+
+  async #confirm({ unit, prepare }: Source): Promise<void> {
+    const prepared = this.prepared.get(unit)
+    if (prepared?.owner !== undefined) await this.#ask('confirm', unit, prepared)
+    else if (prepared?.fence !== undefined && prepared.fence !== (await prepare())?.fence)
+      throw new Error(`${unit} has started meanwhile`)
+  }
+
+  async #read({ unit, read }: Source, action: 'read' | 'readReceipts'): Promise<Entries> {
+    const prepared = this.prepared.get(unit)
+    const entries =
+      prepared?.owner === undefined
+        ? byId(await read(prepared))
+        : await inSlices(readTable(await this.#ask(action, unit, prepared)), this.ports.units.runtime.clock)
+    // A copy, so that the receipts do not keep the whole table in memory.
+    const receipts = [...receiptsIn(entries.values())].map((one) => ({
+      ...one,
+      state: new Uint8Array(one.state!),
+    }))
+    this.#receipts.set(unit, byId(receipts))
+    return entries
+  }
+
+  async #ask(action: (typeof ACTIONS)[number], unit: string, { owner, fence = 0 }: Partial<ShardReply>) {
+    const { runtime, parcels } = this.ports.units
+    const request = json.encode(REQUEST, { action, cut: this.#number, unit, fence })
+    const options = { timeoutMs: DELIVERY_LIMITS.unitTimeoutMs }
+    const answer = await runtime.cluster.request({ uid: owner! }, TOPIC, request, options)
+    if (REFUSAL.equals(answer))
+      throw new Error(`${unit} has moved, failed to save, or dropped its checkpoint`)
+    return parcels.unpack(answer)
+  }
+}
+
+function byId(entries: Iterable<Entry>): Entries {
+  return new Map(Array.from(entries, (entry) => [entry.id, entry]))
+}
+
+async function inGroups<T>(
+  items: readonly T[],
+  task: (item: T) => Promise<unknown>,
+  size: number = LIMITS.unitsAskedMax,
+) {
+  for (let at = 0; at < items.length; at += size) await Promise.all(items.slice(at, at + size).map(task))
+}
+
+function failure(what: string, cause: unknown): SkeinError {
+  const text = `${what} has lost its cut: ${textOf(cause)}. Repeat it when the cluster is stable`
+  return new SkeinError('ERR_SKEIN_UNREACHABLE', text, { cause })
+}
