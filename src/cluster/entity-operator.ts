@@ -90,8 +90,36 @@ export interface ImportFinding {
   readonly migratesTo?: number | undefined
 }
 
+/** A message that an entity has stored, and that is not known to be handled. */
+export interface StoredMessage {
+  readonly id: string
+  /** The entity that has sent it, or the recipient that has parked it. */
+  readonly entity: string
+  readonly to: { readonly name: string; readonly id?: string | undefined }
+  /** Its handler has thrown, so later messages overtake it. */
+  readonly isParked: boolean
+  /** The topic of its `message()` type. */
+  readonly type?: string | undefined
+  /** In Unix milliseconds. */
+  readonly storedAtMs: number
+  /** Why its last attempt has failed. */
+  readonly error?: string | undefined
+  /** The size of its payload. One of up to 4 KiB is in `payload`, or in `base64` if it is not text. */
+  readonly bytes: number
+  readonly payload?: string | undefined
+  readonly base64?: string | undefined
+}
+
+export interface MessageOperator {
+  /** Yields the messages by shard and then by age. `after` is the id of a message. */
+  list(entity?: string, after?: string): AsyncIterable<StoredMessage>
+  /** Resolves once the deletion is saved. False if the message was not stored. */
+  delete(id: string): Promise<boolean>
+}
+
 /** What the `entities` command needs in addition. It is not public. */
 export interface CheckingEntityOperator extends EntityOperator {
+  readonly messages: MessageOperator
   /** Writes nothing. The findings are sorted, and may be incomplete after the first fault. */
   check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]>
   /** Adds and sends the messages of entities that were imported without them. */

@@ -335,7 +335,7 @@ export class SkeinNode extends MemberNode implements Cluster {
         this.#runtime.throwIfClosed()
         return new LiveEntityOperator(name, this.#lazyServices, this.#services)
       },
-      entityLoads: () => this.#services.units.loads.list(),
+      entityLoads: () => this.#services.units.loads.list(this.#services.units.tables),
       storedNames: async () => {
         this.#runtime.throwIfClosed()
         return storedNamesOf(this.#services)

@@ -98,7 +98,7 @@ export const ROUTES = {
     },
   ),
   '/cluster/entities': post(
-    'List, show, delete, export or import the states of a sharded type, singleton or job',
+    'List, show, delete, export or import the states of a sharded type, singleton or job, or list and delete its messages',
     'EntityRequest',
     {
       200: ['The result. Changes are saved.', 'EntityResult'],

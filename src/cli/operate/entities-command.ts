@@ -12,10 +12,11 @@ import { type AgentClient, printable } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
 import { type EntityPage, jsonText, readPages, sourceText } from './entity-file.js'
+import { deleteMessage, listMessages } from './entity-messages.js'
 import { OPERATE_MEANINGS, type OperatorFlags, operatorCommand } from './operator-command.js'
 import { OperatorError, wrongUsage } from './operator-error.js'
 
-interface Call {
+export interface Call {
   readonly client: AgentClient
   readonly name: string
   readonly flags: OperatorFlags & { readonly yes?: boolean; readonly all?: boolean }
@@ -51,6 +52,13 @@ export function entitiesCommand(): Command {
     .argument('[file]', 'the output of export, or - for standard input')
     .option('--all', 'import the output of export --all, without a name')
     .option('--yes', 'skip the confirmation')
+  add('messages', 'list pending and parked messages; --json adds their payloads', listMessages).argument(
+    '[id]',
+    'only those that this entity has stored',
+  )
+  add('delete-message', 'delete a pending or parked message', deleteMessage)
+    .argument('<message>', 'its id in that list')
+    .option('--yes', 'skip the confirmation')
   return parent
 }
 
@@ -58,7 +66,7 @@ export function entitiesCommand(): Command {
 function argumentsOf(command: Command, { all }: Call['flags']): [name: string, argument: string] {
   const words = all ? ['', ...command.args] : command.args
   const [, ...others] = command.registeredArguments.map((one) => ` <${one.name()}>`)
-  if (words.length === 1 + others.length) return [words[0]!, words[1]!]
+  if (words.length === 1 + others.length || command.name() === 'messages') return [words[0]!, words[1]!]
   throw wrongUsage(
     `expected \`skein entities ${command.name()} <name>${others}\`, or --all in place of the name`,
   )

@@ -7,17 +7,21 @@ export interface UnitFault {
    * - `hang`: these handlers have run for 5 s or more. Later messages to them wait.
    * - `alarm`: the alarms of these entities have failed at every attempt for 5 s or more.
    * - `crash`: the alarms or resent messages of these entities have repeatedly ended their process, and now wait.
+   * - `parked`: these entities keep retrying stored messages whose handler has thrown.
+   * - `pending`: an attempt has failed for messages that these entities stored 45 s or more before.
    * - `save`: the last save of these units or entities failed, or a periodic save has run for 5 s or more.
    * - `session`: these messages have blocked their sessions for 5 s or more. `name` is their topic.
    */
-  readonly reason: 'load' | 'hang' | 'alarm' | 'crash' | 'save' | 'session'
+  readonly reason: 'load' | 'hang' | 'alarm' | 'crash' | 'parked' | 'pending' | 'save' | 'session'
   /** The name of the sharded type, singleton or job. */
   readonly name: string
   readonly nodeId: string
-  /** For `hang`: the topic of the `message()` type, or `(bytes)`, `(start)`, `(stop)` or `(alarm)`. */
+  /** For `hang`, `parked` and `pending`: the topic of the `message()` type, or `(bytes)`, `(start)`, `(stop)` or `(alarm)`. */
   readonly messageType?: string | undefined
   /** How many have this fault. A node counts up to 10,000 failures for each reason. */
   readonly count: number
+  /** For `parked` and `pending`: the number of such messages. A node counts up to 10,000. */
+  readonly messages?: number | undefined
   /** The ids of the first five entities or messages. Empty for a singleton, a job or whole shards. */
   readonly ids: readonly string[]
   /** For how long the first has had the fault. */

@@ -4,13 +4,20 @@ import { durationText } from './duration.js'
 
 /** `detail` is the latest error of the first unit or entity. */
 export function unitFaultText(fault: Omit<UnitFault, 'why'>, detail = ''): string {
-  const { reason, nodeId, messageType = '', count, forMs } = fault
+  const { reason, name, nodeId, messageType = '', count, messages = count, forMs } = fault
   const subject = `${subjectText(fault)} on ${nodeId} ${count === 1 ? 'has' : 'have'}`
-  const time = `${count === 1 ? '' : 'up to '}${durationText(forMs)}`
+  const time = `${messages === 1 ? '' : 'up to '}${durationText(forMs)}`
   if (reason === 'session')
     return `${subject} blocked later messages for ${time}: ${detail}. Repair the handler, or open the session with onUndelivered`
   if (reason === 'alarm')
     return `the ${count === 1 ? 'alarm' : 'alarms'} of ${subject} been failing for ${time}: ${detail}`
+  if (reason === 'crash')
+    return `${subject} been backing off for ${time}: ${detail}. Other messages still run. Repair the handler, or delete that work with \`skein entities\``
+  if (reason === 'parked' || reason === 'pending') {
+    const type = messageType === '(bytes)' ? '' : ` of type ${JSON.stringify(messageType)}`
+    const what = `${messages} ${reason} ${messages === 1 ? 'message' : 'messages'}${type}`
+    return `${subject} had ${what} for ${time}: ${detail}. skein keeps retrying; see \`skein entities messages ${name}\``
+  }
   if (reason !== 'hang') return `${subject} been unable to ${reason} for ${time}: ${detail}`
   const activity = ACTIVITIES.get(messageType) ?? `handling ${JSON.stringify(messageType)}`
   return `${subject} been ${activity} for ${time}, and later messages wait. Check what that code awaits`

@@ -4,12 +4,14 @@ import { randomUUID } from 'node:crypto'
 import { oneOf } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { Reader } from '../../base/options/reader.js'
-import type {
-  CheckingEntityOperator,
-  ImportFinding,
-  NamingOperator,
-  StoredEntity,
-  StoredName,
+import {
+  type CheckingEntityOperator,
+  entityIdCheck,
+  type ImportFinding,
+  type NamingOperator,
+  type StoredEntity,
+  type StoredMessage,
+  type StoredName,
 } from '../../cluster/entity-operator.js'
 import type { Operator } from '../../cluster/operator.js'
 import { CONTROL_LIMITS } from './limits.js'
@@ -38,6 +40,8 @@ export type EntityRequest = {
       /** For import, check and post. */
       readonly entities: readonly StoredEntity[]
     }
+  | { readonly action: 'messages'; readonly id?: string | undefined; readonly after?: string | undefined }
+  | { readonly action: 'deleteMessage'; readonly message: string }
 )
 
 export interface EntityResult {
@@ -54,6 +58,8 @@ export interface EntityResult {
   readonly canExportAll?: boolean
   /** The result of `check`. */
   readonly findings?: readonly ImportFinding[]
+  /** The result of `messages`. */
+  readonly messages?: readonly StoredMessage[]
 }
 
 const ARGUMENTS = {
@@ -67,6 +73,8 @@ const ARGUMENTS = {
   import: ['name', 'entities'],
   post: ['name', 'entities'],
   check: ['name', 'entities'],
+  messages: ['name', 'id', 'after'],
+  deleteMessage: ['name', 'message'],
 } as const
 const actionCheck = oneOf(Object.keys(ARGUMENTS) as EntityRequest['action'][])
 
@@ -115,6 +123,19 @@ export async function executeEntityRequest(
     }
     case 'delete':
       return { count: Number(await stored.delete(request.id)) }
+    case 'messages': {
+      const { id, after } = request
+      const messages: StoredMessage[] = []
+      for await (const message of stored.messages.list(
+        id === undefined ? id : entityIdCheck(id, 'id'),
+        after,
+      ))
+        if (messages.push(message) === CONTROL_LIMITS.pageMessagesMax)
+          return { count: messages.length, messages, next: message.id }
+      return { count: messages.length, messages }
+    }
+    case 'deleteMessage':
+      return { count: Number(await stored.messages.delete(request.message)) }
     case 'check':
     case 'import':
     case 'post':

@@ -80,7 +80,9 @@ function entities(answers: Answers, body: string): Reply | Promise<Reply> {
   const fault = jsonSizeFault(Buffer.byteLength(body), 'the node') ?? inexactNumberIn(body)
   if (fault !== undefined)
     return refusal(400, 'invalidArgument', `the body is refused, and nothing changed: ${fault}`)
-  return withFields(body, ['action', 'name', 'id', 'after', 'entities'], (fields) => answers.entities(fields))
+  return withFields(body, ['action', 'name', 'id', 'after', 'entities', 'message'], (fields) =>
+    answers.entities(fields),
+  )
 }
 
 export interface RouteContext {

@@ -116,6 +116,16 @@ export const UNITS: readonly Metric[] = [
     loadOf('queuedMessagesMax'),
   ),
   gauge(
+    'messages_pending',
+    { label: 'name', help: 'Stored messages from units on this node that have no answer yet' },
+    loadOf('pendingMessages'),
+  ),
+  gauge(
+    'messages_parked',
+    { label: 'name', help: 'Stored messages on this node whose handler has thrown' },
+    loadOf('parkedMessages'),
+  ),
+  gauge(
     'entities_unloadable',
     {
       label: 'name',

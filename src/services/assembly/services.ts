@@ -179,7 +179,10 @@ export class Services {
       coordinator: () => authority.coordinator,
       waitText: () => authority.waitText,
     })
-    recordFailures(runtime, directory, (unit) => this.units.supervisor(unit) !== undefined)
+    // A singleton that backs off after crashes keeps running, so no start would end its record.
+    const mayFail = (unit: string) =>
+      this.units.supervisor(unit) !== undefined && !this.units.faults.has('crash', unit, undefined)
+    recordFailures(runtime, directory, mayFail)
     serveShardLocations(runtime.cluster, directory)
   }
 

@@ -35,10 +35,11 @@ export interface WaitReport {
 }
 
 const FAULT = json.object<LocalFault>({
-  reason: json.oneOf('load', 'hang', 'alarm', 'save', 'session'),
+  reason: json.oneOf('load', 'hang', 'alarm', 'crash', 'parked', 'pending', 'save', 'session'),
   name: json.text,
   messageType: json.optional(json.text),
   count: json.count,
+  messages: json.optional(json.count),
   ids: json.list(json.text),
   sinceMs: json.finite,
   detail: json.optional(json.text),

@@ -11,7 +11,7 @@ const CAUSE_LENGTH_MAX = 400
 export function recordFailures(
   { cluster, logger }: ServiceRuntime,
   directory: Directory,
-  isAssignedHere: (unit: string) => boolean,
+  isRecorded: (unit: string) => boolean,
 ): void {
   const record = (unit: string, cause?: string) => {
     const key = FAILURE_PREFIX + unit
@@ -25,7 +25,7 @@ export function recordFailures(
   cluster.on(
     'unitFailed',
     internal<'unitFailed'>(({ unit, error }) => {
-      if (isAssignedHere(unit)) record(unit, textOf(error).slice(0, CAUSE_LENGTH_MAX))
+      if (isRecorded(unit)) record(unit, textOf(error).slice(0, CAUSE_LENGTH_MAX))
     }),
   )
   for (const type of ['unitStarted', 'unitStopped'] as const) cluster.on(type, ({ unit }) => record(unit))

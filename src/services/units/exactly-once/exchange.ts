@@ -16,6 +16,13 @@ import { keepsReceiptsIn, locate, ownerOf, UNIT_PREFIX } from '../delivery/locat
 import type { UnitMessages } from '../delivery/unit-proxy.js'
 import type { UnitSupervisor } from '../lifecycle/supervisor.js'
 import type { FaultTracker } from '../operator/fault-tracker.js'
+import {
+  executeMessageCommand,
+  MESSAGE_COMMANDS,
+  MESSAGE_REPLY,
+  type MessageCommand,
+  type MessageReply,
+} from '../operator/stored-messages.js'
 import type { UnitDate } from '../sharding/alarms.js'
 import { PROBE, type Probe } from '../turns/cycles.js'
 import { type Addressee, pathOf } from '../unit-names.js'
@@ -26,11 +33,12 @@ import { ONCE_LIMITS } from './limits.js'
 const TOPIC = 'skein:unit-exchange'
 
 type Command =
+  | MessageCommand
   | { readonly type: 'floor'; readonly to: string }
   | { readonly type: 'outcome'; readonly from: string; readonly number: string; readonly closes: boolean }
   | { readonly type: 'probe'; readonly probe: Probe }
 
-interface Reply {
+interface Reply extends MessageReply {
   /** E13. */
   readonly cut: number
   readonly floor?: Floor | undefined
@@ -40,12 +48,14 @@ interface Reply {
 const REQUEST = json.object({
   unit: json.text,
   command: json.variants<Command>({
+    ...MESSAGE_COMMANDS,
     floor: { to: json.text },
     outcome: { from: json.text, number: json.text, closes: json.flag },
     probe: { probe: PROBE },
   }),
 })
 const REPLY = json.object<Reply>({
+  ...MESSAGE_REPLY,
   cut: json.count,
   floor: json.optional(FLOOR),
   outcome: json.optional(json.oneOf(...OUTCOMES, 'none')),
@@ -160,17 +170,19 @@ export class Exchange {
   }
 
   reportCrashes(unit: string, entity: string | undefined, why: string): void {
-    if (this.faults.has('crash', unit, entity)) return
+    const isKnown = this.faults.has('crash', unit, entity)
     const path = pathOf({ unit, entity })
     const error = new Error(`${path} backs off: ${why}`)
-    this.faults.failed('crash', unit, entity, error)
-    this.parts.runtime.publish({ type: 'unitFailed', unit: path, error })
+    this.faults.failed('crash', unit, entity, why)
+    if (!isKnown) this.parts.runtime.publish({ type: 'unitFailed', unit: path, error })
   }
 
   async #execute(unit: string, command: Command): Promise<Omit<Reply, 'cut'> | undefined> {
     const turns = this.parts.supervisors.get(unit)?.turns
     if (command.type === 'probe') return void turns?.cycles.receive(command.probe)
     const table = turns?.table
+    if (command.type === 'messages' || command.type === 'deleteMessage')
+      return turns && executeMessageCommand(table, command)
     if (table === undefined) return undefined
     const reply =
       command.type === 'floor'

@@ -26,6 +26,7 @@ import {
   untilAnswered,
 } from '../delivery/stamped-calls.js'
 import { UNIT_LIMITS } from '../limits.js'
+import { OPERATOR_LIMITS } from '../operator/limits.js'
 import { pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import {
   entryId,
@@ -100,6 +101,8 @@ const NO_LOAD: HeldLoad = { messages: 0, bytes: 0 }
 export class Outbox {
   /** By number, in that order. */
   readonly messages = new Map<string, Outgoing>()
+  /** For operators: those that are parked, or have failed an attempt after a long wait. */
+  readonly stuck = new Set<Outgoing>()
   readonly #channels = new Map<string, Channel>()
   /** By recipient. */
   readonly #loads = new Map<string, HeldLoad>()
@@ -150,6 +153,7 @@ export class Outbox {
   remove(message: Outgoing, entity?: string): void {
     if (!this.messages.delete(message.number)) return
     this.table.put(entryId('outgoing', message.number), undefined, entity)
+    this.stuck.delete(message)
     this.#account(message, -1)
     this.leaveChannel(message)
     message.number = ''
@@ -264,6 +268,12 @@ export class Outbox {
     channel.add(message)
     channel.cursor ??= message
     message.channel = channel
+    if (message.isParked) this.#report(message)
+  }
+
+  #report(message: Outgoing): void {
+    this.stuck.add(message)
+    this.table.exchange.faults.onFault?.()
   }
 
   #account({ to, bytes }: Outgoing, sign: 1 | -1): void {
@@ -314,6 +324,8 @@ export class Outbox {
       0,
       ONCE_LIMITS.errorCharactersMax,
     )
+    if (this.table.exchange.date.nowMs() >= message.head.atMs + OPERATOR_LIMITS.pendingMs)
+      this.#report(message)
     const outcome = isAnswer(error) ? await this.#outcomeOf(message, false) : undefined
     if (outcome === 'refused' && message.head.isRequest) {
       const why = `a request was refused after its sender had stopped waiting: ${message.error}`

@@ -1,6 +1,6 @@
 /**
- * Tracks a node's hung handlers, blocked sessions, and failing starts, alarms and saves. A synchronous handler costs
- * nothing.
+ * Tracks a node's hung handlers, blocked sessions, and failing starts, alarms, saves and stored messages. A synchronous
+ * handler costs nothing.
  */
 
 import { inCleanContext } from '../../../base/platform/async-context.js'
@@ -9,11 +9,13 @@ import type { ShellClock } from '../../../base/time/clock.js'
 import type { UnitFault } from '../../../cluster/diagnostics/unit-faults.js'
 import { textOf } from '../../../messaging/failures.js'
 import { dispatchedTypeOf, unitLabel } from '../delivery/call-labels.js'
+import type { MessageTable } from '../exactly-once/message-table.js'
 import { isCode } from '../lifecycle/errors.js'
-import { pathOf } from '../unit-names.js'
+import { pathOf, textOfAddressee } from '../unit-names.js'
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
+import { typeOfMessage } from './stored-messages.js'
 
-export type LocalFault = Pick<UnitFault, 'reason' | 'name' | 'messageType' | 'count' | 'ids'> & {
+export type LocalFault = Pick<UnitFault, 'reason' | 'name' | 'messageType' | 'count' | 'ids' | 'messages'> & {
   readonly sinceMs: number
   readonly detail?: string | undefined
 }
@@ -67,7 +69,10 @@ export class FaultTracker {
   }
   #timer: { cancel(): void } | undefined
 
-  constructor(private readonly clock: ShellClock) {}
+  constructor(
+    private readonly clock: ShellClock,
+    private readonly tables: () => readonly MessageTable[] = () => [],
+  ) {}
 
   /** Returns `result`, and tracks it until it settles. Call it while the message is still readable. */
   watch<T>(unit: string, entity: string | undefined, activity: Activity, result: T): T {
@@ -88,9 +93,11 @@ export class FaultTracker {
     const detail = textOf(error).slice(0, LIMITS.errorCharactersMax)
     // Only a message retries a start. An invalid state stays invalid, even if no further message proves it.
     const expires = step === 'load' && !isCode(error, 'ERR_SKEIN_INVALID_STATE')
-    const untilMs = expires ? nowMs + LIMITS.failedStartMs : Number.POSITIVE_INFINITY
+    // The work that has crashed may be deleted, and then never succeeds.
+    const keepMs =
+      step === 'crash' ? LIMITS.crashMs : expires ? LIMITS.failedStartMs : Number.POSITIVE_INFINITY
     const isListed = (step !== 'alarm' && step !== 'session') || nowMs - sinceMs >= LIMITS.retriesFailingMs
-    failures.set(path, { unit, entity, sinceMs, detail, untilMs, isListed })
+    failures.set(path, { unit, entity, sinceMs, detail, untilMs: nowMs + keepMs, isListed })
     if (isListed) this.onFault?.()
   }
 
@@ -118,11 +125,14 @@ export class FaultTracker {
 
   list(): LocalFault[] {
     const nowMs = this.clock.nowMs()
-    const rows = new Map<string, LocalFault & { count: number; ids: string[] }>()
+    const rows = new Map<
+      string,
+      LocalFault & { count: number; ids: string[]; messages?: number | undefined }
+    >()
     const add = (
       reason: LocalFault['reason'],
-      { unit, entity, sinceMs }: Tracked | Failure,
-      { messageType, detail }: Pick<LocalFault, 'messageType' | 'detail'>,
+      { unit, entity, sinceMs }: Pick<Failure, 'unit' | 'entity' | 'sinceMs'>,
+      { messageType, detail, messages }: Pick<LocalFault, 'messageType' | 'detail' | 'messages'>,
     ) => {
       const name = unitLabel(unit)
       // A row counts either entities or whole units.
@@ -130,6 +140,7 @@ export class FaultTracker {
       const row = rows.get(key) ?? { reason, name, messageType, count: 0, ids: [], sinceMs, detail }
       rows.set(key, row)
       row.count += 1
+      if (messages !== undefined) row.messages = (row.messages ?? 0) + messages
       if (entity !== undefined && row.ids.length < LIMITS.idsListed) row.ids.push(entity)
     }
     for (const step of STEPS)
@@ -141,6 +152,7 @@ export class FaultTracker {
       if (one.messageType !== '(save)') add('hang', one, one)
       else if (!this.#failures.save.has(one.unit)) add('save', one, { detail: UNFINISHED_WRITE })
     }
+    for (const one of stuckMessagesIn(this.tables(), nowMs)) add(one.reason, one, one)
     return [...rows.values()]
   }
 
@@ -154,4 +166,39 @@ export class FaultTracker {
       this.clock.schedule(leftMs > 0 ? leftMs : LIMITS.hangMs, () => this.#checkOldest()),
     )
   }
+}
+
+type StuckMessages = Pick<Failure, 'unit' | 'entity' | 'sinceMs' | 'detail'> & {
+  readonly reason: 'parked' | 'pending'
+  readonly messageType: string
+  messages: number
+}
+
+/** Counts the messages by entity, reason and type. The oldest come first. */
+function stuckMessagesIn(tables: readonly MessageTable[], nowMs: number): StuckMessages[] {
+  const groups = new Map<string, StuckMessages>()
+  let count = 0
+  for (const {
+    unit: { name: unit },
+    outbox,
+    exchange,
+    isShard,
+  } of tables)
+    for (const message of outbox.stuck) {
+      if (++count > LIMITS.failuresMax) break
+      const { head, to, isParked, error = '' } = message
+      const entity = isShard ? head.sender : undefined
+      const [reason, messageType] = [
+        isParked ? 'parked' : 'pending',
+        typeOfMessage(message) ?? '(bytes)',
+      ] as const
+      const isOwn = to.unit === unit && to.entity === entity
+      const detail = isOwn ? error : `the last attempt at ${textOfAddressee(to)} failed: ${error}`
+      const sinceMs = nowMs - (exchange.date.nowMs() - head.atMs)
+      const key = `${reason} ${pathOf({ unit, entity })}\0${messageType}`
+      const group = groups.get(key) ?? { reason, unit, entity, messageType, sinceMs, detail, messages: 0 }
+      groups.set(key, group)
+      group.messages += 1
+    }
+  return [...groups.values()].sort((a, b) => a.sinceMs - b.sinceMs)
 }

@@ -8,6 +8,15 @@ export const OPERATOR_LIMITS = {
   failuresMax: 10_000,
   /** How long it remembers a failed start whose cause may have passed. */
   failedStartMs: 300_000,
+  /**
+   * A pending message is reported if an attempt fails this long after it was stored. That is longer than a failover, and
+   * shorter than the timeout of an attempt.
+   */
+  pendingMs: 45_000,
+  /** How long it remembers an entity that backs off after crashes. Work that still waits is retried sooner. */
+  crashMs: 40_000,
+  /** A list of messages omits a larger payload. */
+  payloadBytesMax: 4096,
   idsListed: 5,
   errorCharactersMax: 300,
   /** A message with more than one entity. This is below the lowest `messageBytesMax`. */

@@ -39,6 +39,7 @@ import { exportCut, type Source } from './export.js'
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
 import { draftsOf, lineOf, recordOf } from './lines.js'
 import { askSingleUnit, type OperatorPorts, storedEntriesOf } from './single-units.js'
+import { LiveMessageOperator } from './stored-messages.js'
 import { storedEntriesOfShard, storedNamesOf } from './stored-names.js'
 
 /** Exports every name that has stored state, as one cut. */
@@ -56,6 +57,7 @@ export async function* exportAll(
 export class LiveEntityOperator implements CheckingEntityOperator {
   onStale = (id: string) =>
     needsAction(this.#logger, 'SKEIN_STALE_STATE', this.#name).warn({ unit: this.#name }, staleText(id))
+  readonly messages: LiveMessageOperator
   readonly #logger: UnitService['runtime']['logger']
   readonly #name: string
   readonly #sender: Pick<UnitSender, 'unit'>
@@ -79,6 +81,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
       )
     this.#isSingle = shards === 0
     this.#shards = Math.max(1, shards)
+    this.messages = new LiveMessageOperator(units.exchange!, name, shards)
   }
 
   async *list(options?: EntityScanOptions) {

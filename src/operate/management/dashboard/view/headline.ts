@@ -180,7 +180,10 @@ const FAULT_HEADINGS = [
   ['save', 'alarm', 'Failing saves'],
   ['load', 'alarm', 'Entities cannot load'],
   ['alarm', 'alarm', 'Failing alarms'],
+  ['crash', 'alarm', 'Crash loops'],
+  ['parked', 'alarm', 'Parked messages'],
   ['session', 'alarm', 'Blocked sessions'],
+  ['pending', 'warning', 'Pending messages'],
   ['hang', 'warning', 'Hung handlers'],
 ] as const
 
