@@ -211,6 +211,17 @@ groups:
             `skein explain` gives the entities and the error under "unit faults". Repair the service that the
             `alarm` handler calls, or deploy a fix. The alarms stay saved, and skein retries each within 30 s.
 
+      - alert: SkeinMessagesParked
+        expr: max by (skein_cluster, name) (max_over_time(skein_messages_parked[1m])) > 0
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: 'Messages of {{ $labels.name }} in {{ $labels.skein_cluster }} are parked'
+          runbook: >-
+            Their handler throws, and skein retries each within 30 s. `skein entities messages` lists them with
+            their errors. Deploy a fix, or run `skein entities delete-message`.
+
       # A node remembers a failed start for five minutes. `for` is longer, so that one passing failure is not enough.
       - alert: SkeinEntitiesUnloadable
         expr: max by (skein_cluster, name) (skein_entities_unloadable) > 0

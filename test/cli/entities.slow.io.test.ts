@@ -1,7 +1,7 @@
 /** `skein entities` against an embedded node, over its control socket and its management server. */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import { inexactNumberIn } from '../../src/base/options/json-text.js'
 import { readPages } from '../../src/cli/operate/entity-file.js'
 import { type Cluster, joinCluster, manual, serveControl } from '../../src/node/index.js'
@@ -81,6 +81,27 @@ test('list, show and delete', async () => {
     'entity "e" of "carts1" is deleted',
   ])
   expect((await skein(['list', 'carts1', ...byUrl])).lines).toEqual(ENTITIES.map(({ id }) => id))
+})
+
+test('messages and delete-message', async () => {
+  const handle = (bytes: Uint8Array) => {
+    if (bytes.length > 0) throw new Error('frozen\x1b[2J')
+    wallets.entity('ben').send('confidential')
+  }
+  const wallets = node.sharded('wallets', { shards: 2, state: {}, handle })
+  await wallets.entity('anna').request('')
+  await vi.waitUntil(() => node.operator.faults().length > 0, 30_000)
+  const [heading, row] = (await skein(['messages', 'wallets', 'ben', ...bySocket])).lines
+  expect(heading).toMatch(/^MESSAGE +ENTITY +STATE/)
+  expect(row).toMatch(/ ben +parked .* wallets\/ben .*frozen\P{Cc}*$/u)
+  expect(await skein(['messages', 'wallets', ...byUrl], READ_TOKEN)).toMatchObject({ exit: 1, lines: [] })
+  const { id, payload } = JSON.parse((await skein(['messages', 'wallets', '--json', ...byUrl])).lines[0]!)
+  expect(payload).toBe('confidential')
+  expect((await skein(['delete-message', 'wallets', id, '--json', ...byUrl])).lines).toEqual([
+    '{"deleted":1}',
+  ])
+  expect((await skein(['messages', 'wallets', ...byUrl])).lines).toEqual(['no pending or parked messages'])
+  expect(JSON.stringify(logged)).not.toContain('confidential')
 })
 
 test('the read token does not show a state', async () => {

@@ -101,6 +101,7 @@ const CASES: readonly (readonly [what: string, Course, minutes: number, firing: 
     SkeinWorkWaiting: 'work_wait_seconds reason="state"',
     SkeinSavesFailing: 'saves_failing name="carts"',
     SkeinAlarmsFailing: 'alarms_failing name="carts"',
+    SkeinMessagesParked: 'messages_parked name="carts"',
     SkeinEntitiesUnloadable: 'entities_unloadable name="carts"',
     SkeinHandlersHung: 'handler_hang_seconds handler="carts#pay"',
   }).flatMap(([alert, metric]) => {
