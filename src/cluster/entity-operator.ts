@@ -111,8 +111,8 @@ export interface StoredMessage {
 }
 
 export interface MessageOperator {
-  /** Yields the messages by shard and then by age. `after` is the id of a message. */
-  list(entity?: string, after?: string): AsyncIterable<StoredMessage>
+  /** Resolves with one page, by shard and then by age. `after` is the `next` of the previous page. */
+  list(entity?: string, after?: string): Promise<{ count: number; messages: StoredMessage[]; next?: string }>
   /** Resolves once the deletion is saved. False if the message was not stored. */
   delete(id: string): Promise<boolean>
 }

@@ -52,9 +52,9 @@ export function entitiesCommand(): Command {
     .argument('[file]', 'the output of export, or - for standard input')
     .option('--all', 'import the output of export --all, without a name')
     .option('--yes', 'skip the confirmation')
-  add('messages', 'list pending and parked messages; --json adds their payloads', listMessages).argument(
+  add('messages', 'list pending and parked messages', listMessages).argument(
     '[id]',
-    'only those that this entity has stored',
+    'only those of this entity',
   )
   add('delete-message', 'delete a pending or parked message', deleteMessage)
     .argument('<message>', 'its id in that list')

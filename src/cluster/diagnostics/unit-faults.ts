@@ -20,7 +20,7 @@ export interface UnitFault {
   readonly messageType?: string | undefined
   /** How many have this fault. A node counts up to 10,000 failures for each reason. */
   readonly count: number
-  /** For `parked` and `pending`: the number of such messages. A node counts up to 10,000. */
+  /** For `parked` and `pending`: the number of such messages. */
   readonly messages?: number | undefined
   /** The ids of the first five entities or messages. Empty for a singleton, a job or whole shards. */
   readonly ids: readonly string[]

@@ -4,14 +4,13 @@ import { randomUUID } from 'node:crypto'
 import { oneOf } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import { Reader } from '../../base/options/reader.js'
-import {
-  type CheckingEntityOperator,
-  entityIdCheck,
-  type ImportFinding,
-  type NamingOperator,
-  type StoredEntity,
-  type StoredMessage,
-  type StoredName,
+import type {
+  CheckingEntityOperator,
+  ImportFinding,
+  NamingOperator,
+  StoredEntity,
+  StoredMessage,
+  StoredName,
 } from '../../cluster/entity-operator.js'
 import type { Operator } from '../../cluster/operator.js'
 import { CONTROL_LIMITS } from './limits.js'
@@ -123,17 +122,8 @@ export async function executeEntityRequest(
     }
     case 'delete':
       return { count: Number(await stored.delete(request.id)) }
-    case 'messages': {
-      const { id, after } = request
-      const messages: StoredMessage[] = []
-      for await (const message of stored.messages.list(
-        id === undefined ? id : entityIdCheck(id, 'id'),
-        after,
-      ))
-        if (messages.push(message) === CONTROL_LIMITS.pageMessagesMax)
-          return { count: messages.length, messages, next: message.id }
-      return { count: messages.length, messages }
-    }
+    case 'messages':
+      return stored.messages.list(request.id, request.after)
     case 'deleteMessage':
       return { count: Number(await stored.messages.delete(request.message)) }
     case 'check':

@@ -16,7 +16,6 @@ export const CONTROL_LIMITS = {
   /** A page of entities ends once it has this many characters, or has taken this long. */
   entityPageLength: 256 * 1024,
   entityPageMs: 2000,
-  pageMessagesMax: 500,
   /** In Base64, such a line still fits a string. */
   entityLineBytesMax: 256 * 1024 * 1024,
   /** The exports that wait for the request of their next page, and how long. A further one ends the oldest. */

@@ -16,13 +16,7 @@ import { keepsReceiptsIn, locate, ownerOf, UNIT_PREFIX } from '../delivery/locat
 import type { UnitMessages } from '../delivery/unit-proxy.js'
 import type { UnitSupervisor } from '../lifecycle/supervisor.js'
 import type { FaultTracker } from '../operator/fault-tracker.js'
-import {
-  executeMessageCommand,
-  MESSAGE_COMMANDS,
-  MESSAGE_REPLY,
-  type MessageCommand,
-  type MessageReply,
-} from '../operator/stored-messages.js'
+import * as stored from '../operator/stored-messages.js'
 import type { UnitDate } from '../sharding/alarms.js'
 import { PROBE, type Probe } from '../turns/cycles.js'
 import { type Addressee, pathOf } from '../unit-names.js'
@@ -33,12 +27,12 @@ import { ONCE_LIMITS } from './limits.js'
 const TOPIC = 'skein:unit-exchange'
 
 type Command =
-  | MessageCommand
+  | stored.MessageCommand
   | { readonly type: 'floor'; readonly to: string }
   | { readonly type: 'outcome'; readonly from: string; readonly number: string; readonly closes: boolean }
   | { readonly type: 'probe'; readonly probe: Probe }
 
-interface Reply extends MessageReply {
+interface Reply extends stored.MessageReply {
   /** E13. */
   readonly cut: number
   readonly floor?: Floor | undefined
@@ -48,14 +42,14 @@ interface Reply extends MessageReply {
 const REQUEST = json.object({
   unit: json.text,
   command: json.variants<Command>({
-    ...MESSAGE_COMMANDS,
+    ...stored.MESSAGE_COMMANDS,
     floor: { to: json.text },
     outcome: { from: json.text, number: json.text, closes: json.flag },
     probe: { probe: PROBE },
   }),
 })
 const REPLY = json.object<Reply>({
-  ...MESSAGE_REPLY,
+  ...stored.MESSAGE_REPLY,
   cut: json.count,
   floor: json.optional(FLOOR),
   outcome: json.optional(json.oneOf(...OUTCOMES, 'none')),
@@ -182,7 +176,7 @@ export class Exchange {
     if (command.type === 'probe') return void turns?.cycles.receive(command.probe)
     const table = turns?.table
     if (command.type === 'messages' || command.type === 'deleteMessage')
-      return turns && executeMessageCommand(table, command)
+      return turns && stored.executeMessageCommand(table, command)
     if (table === undefined) return undefined
     const reply =
       command.type === 'floor'

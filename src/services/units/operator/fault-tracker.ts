@@ -20,6 +20,8 @@ export type LocalFault = Pick<UnitFault, 'reason' | 'name' | 'messageType' | 'co
   readonly detail?: string | undefined
 }
 
+type Row = { -readonly [Key in keyof LocalFault]: LocalFault[Key] } & { ids: string[] }
+
 /** A message, the hook that runs instead of a handler, or a periodic write. */
 export type Activity = Uint8Array | '(start)' | '(stop)' | '(alarm)' | '(save)'
 
@@ -94,8 +96,7 @@ export class FaultTracker {
     // Only a message retries a start. An invalid state stays invalid, even if no further message proves it.
     const expires = step === 'load' && !isCode(error, 'ERR_SKEIN_INVALID_STATE')
     // The work that has crashed may be deleted, and then never succeeds.
-    const keepMs =
-      step === 'crash' ? LIMITS.crashMs : expires ? LIMITS.failedStartMs : Number.POSITIVE_INFINITY
+    const keepMs = step === 'crash' ? LIMITS.crashMs : expires ? LIMITS.failedStartMs : Infinity
     const isListed = (step !== 'alarm' && step !== 'session') || nowMs - sinceMs >= LIMITS.retriesFailingMs
     failures.set(path, { unit, entity, sinceMs, detail, untilMs: nowMs + keepMs, isListed })
     if (isListed) this.onFault?.()
@@ -125,23 +126,20 @@ export class FaultTracker {
 
   list(): LocalFault[] {
     const nowMs = this.clock.nowMs()
-    const rows = new Map<
-      string,
-      LocalFault & { count: number; ids: string[]; messages?: number | undefined }
-    >()
+    const rows = new Map<string, Row>()
     const add = (
       reason: LocalFault['reason'],
       { unit, entity, sinceMs }: Pick<Failure, 'unit' | 'entity' | 'sinceMs'>,
-      { messageType, detail, messages }: Pick<LocalFault, 'messageType' | 'detail' | 'messages'>,
+      { messageType, detail }: Pick<LocalFault, 'messageType' | 'detail'>,
     ) => {
       const name = unitLabel(unit)
       // A row counts either entities or whole units.
       const key = `${reason} ${entity === undefined} ${name}\0${messageType}`
-      const row = rows.get(key) ?? { reason, name, messageType, count: 0, ids: [], sinceMs, detail }
+      const row: Row = rows.get(key) ?? { reason, name, messageType, count: 0, ids: [], sinceMs, detail }
       rows.set(key, row)
       row.count += 1
-      if (messages !== undefined) row.messages = (row.messages ?? 0) + messages
       if (entity !== undefined && row.ids.length < LIMITS.idsListed) row.ids.push(entity)
+      return row
     }
     for (const step of STEPS)
       for (const [path, one] of this.#failures[step])
@@ -152,7 +150,15 @@ export class FaultTracker {
       if (one.messageType !== '(save)') add('hang', one, one)
       else if (!this.#failures.save.has(one.unit)) add('save', one, { detail: UNFINISHED_WRITE })
     }
-    for (const one of stuckMessagesIn(this.tables(), nowMs)) add(one.reason, one, one)
+    const counted = new Map<string, Row>()
+    for (const table of this.tables())
+      for (const one of stuckMessagesIn(table, nowMs)) {
+        const key = `${one.reason} ${pathOf(one)}\0${one.messageType}`
+        const row = counted.get(key) ?? add(one.reason, one, one)
+        counted.set(key, row)
+        row.messages = (row.messages ?? 0) + 1
+        row.sinceMs = Math.min(row.sinceMs, one.sinceMs)
+      }
     return [...rows.values()]
   }
 
@@ -168,37 +174,15 @@ export class FaultTracker {
   }
 }
 
-type StuckMessages = Pick<Failure, 'unit' | 'entity' | 'sinceMs' | 'detail'> & {
-  readonly reason: 'parked' | 'pending'
-  readonly messageType: string
-  messages: number
-}
-
-/** Counts the messages by entity, reason and type. The oldest come first. */
-function stuckMessagesIn(tables: readonly MessageTable[], nowMs: number): StuckMessages[] {
-  const groups = new Map<string, StuckMessages>()
-  let count = 0
-  for (const {
-    unit: { name: unit },
-    outbox,
-    exchange,
-    isShard,
-  } of tables)
-    for (const message of outbox.stuck) {
-      if (++count > LIMITS.failuresMax) break
-      const { head, to, isParked, error = '' } = message
-      const entity = isShard ? head.sender : undefined
-      const [reason, messageType] = [
-        isParked ? 'parked' : 'pending',
-        typeOfMessage(message) ?? '(bytes)',
-      ] as const
-      const isOwn = to.unit === unit && to.entity === entity
-      const detail = isOwn ? error : `the last attempt at ${textOfAddressee(to)} failed: ${error}`
-      const sinceMs = nowMs - (exchange.date.nowMs() - head.atMs)
-      const key = `${reason} ${pathOf({ unit, entity })}\0${messageType}`
-      const group = groups.get(key) ?? { reason, unit, entity, messageType, sinceMs, detail, messages: 0 }
-      groups.set(key, group)
-      group.messages += 1
-    }
-  return [...groups.values()].sort((a, b) => a.sinceMs - b.sinceMs)
+/** Yields one fault for each message. */
+function* stuckMessagesIn({ unit: { name: unit }, outbox, exchange, isShard }: MessageTable, nowMs: number) {
+  for (const message of outbox.stuck) {
+    const { head, to, error } = message
+    const entity = isShard ? head.sender : undefined
+    const isOwn = to.unit === unit && to.entity === entity
+    const detail = isOwn ? error : `the last attempt at ${textOfAddressee(to)} failed: ${error}`
+    const sinceMs = nowMs - (exchange.date.nowMs() - head.atMs)
+    const reason = message.isParked ? 'parked' : 'pending'
+    yield { reason, unit, entity, sinceMs, detail, messageType: typeOfMessage(message) ?? '(bytes)' } as const
+  }
 }

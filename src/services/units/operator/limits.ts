@@ -15,7 +15,8 @@ export const OPERATOR_LIMITS = {
   pendingMs: 45_000,
   /** How long it remembers an entity that backs off after crashes. Work that still waits is retried sooner. */
   crashMs: 40_000,
-  /** A list of messages omits a larger payload. */
+  /** A page of stored messages ends once it has this many. It omits a larger payload. */
+  pageMessages: 500,
   payloadBytesMax: 4096,
   idsListed: 5,
   errorCharactersMax: 300,

@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import { SkeinError } from '../../../base/errors.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { sleep } from '../../../base/time/delays.js'
-import type { MessageOperator, StoredMessage } from '../../../cluster/entity-operator.js'
+import { entityIdCheck, type MessageOperator, type StoredMessage } from '../../../cluster/entity-operator.js'
 import { isBytes } from '../../../messaging/bytes.js'
 import * as json from '../../../wire/json.js'
 import { shardOf } from '../allocation/offer.js'
@@ -97,16 +97,20 @@ export class LiveMessageOperator implements MessageOperator {
     private readonly shards: number,
   ) {}
 
-  async *list(entity?: string, after?: string): AsyncGenerator<StoredMessage> {
+  async list(entity?: string, after?: string) {
     const count = Math.max(1, this.shards)
-    const only = entity === undefined ? undefined : shardNumberOf(entity, count)
+    const only = entity === undefined ? undefined : shardNumberOf(entityIdCheck(entity, 'id'), count)
     let [shard, number] = after === undefined ? [only ?? 0, ''] : this.#split(after, 'after')
+    const messages: StoredMessage[] = []
     while (shard <= (only ?? count - 1)) {
-      const { messages = [] } = await this.#ask(shard, { type: 'messages', entity, after: number })
-      for (const message of messages) yield { ...message, id: `${shard}-${message.id}` }
-      number = messages.at(-1)?.id ?? ''
+      const { messages: found = [] } = await this.#ask(shard, { type: 'messages', entity, after: number })
+      for (const one of found)
+        if (messages.push({ ...one, id: `${shard}-${one.id}` }) === LIMITS.pageMessages)
+          return { count: messages.length, messages, next: messages.at(-1)!.id }
+      number = found.at(-1)?.id ?? ''
       if (number === '') shard += 1
     }
+    return { count: messages.length, messages }
   }
 
   async delete(id: string): Promise<boolean> {

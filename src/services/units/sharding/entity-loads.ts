@@ -19,20 +19,15 @@ export class EntityLoads {
   }
 
   list(tables: readonly MessageTable[]): EntityLoad[] {
-    const outboxes = new Map<string, { pendingMessages: number; parkedMessages: number }>()
-    for (const { unit, outbox } of tables) {
-      if (outbox.messages.size === 0) continue
-      const name = unitLabel(unit.name)
-      const sum = outboxes.get(name) ?? { pendingMessages: 0, parkedMessages: 0 }
-      const parked = [...outbox.stuck].filter(({ isParked }) => isParked).length
-      sum.pendingMessages += outbox.messages.size - parked
-      sum.parkedMessages += parked
-      outboxes.set(name, sum)
-      if (!this.#shards.has(name)) this.add(name, new Map())
-    }
+    const holders = tables.filter(({ outbox }) => outbox.messages.size > 0)
+    for (const { unit, isShard } of holders) if (!isShard) this.add(unit.name, new Map())
     return [...this.#shards].map(([name, shards]) => {
-      const stored = outboxes.get(name) ?? { pendingMessages: 0, parkedMessages: 0 }
-      const load = { name, entities: 0, queuedMessages: 0, queuedMessagesMax: 0, ...stored }
+      const load = { name, entities: 0, queuedMessages: 0, queuedMessagesMax: 0 }
+      let [stored, parkedMessages] = [0, 0]
+      for (const { outbox } of holders.filter(({ unit }) => unitLabel(unit.name) === name)) {
+        stored += outbox.messages.size
+        for (const { isParked } of outbox.stuck) parkedMessages += Number(isParked)
+      }
       for (const { size, busyMailboxes } of shards.values()) {
         load.entities += size
         for (const { depth } of busyMailboxes) {
@@ -40,7 +35,7 @@ export class EntityLoads {
           load.queuedMessagesMax = Math.max(load.queuedMessagesMax, depth)
         }
       }
-      return load
+      return { ...load, pendingMessages: stored - parkedMessages, parkedMessages }
     })
   }
 }
