@@ -84,7 +84,7 @@ test('list, show and delete', async () => {
 })
 
 test('messages and delete-message', async () => {
-  const handle = (bytes: Uint8Array) => {
+  const handle = (_state: object, bytes: Uint8Array): undefined => {
     if (bytes.length > 0) throw new Error('frozen\x1b[2J')
     wallets.entity('ben').send('confidential')
   }

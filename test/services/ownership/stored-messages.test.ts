@@ -13,7 +13,7 @@ const credit = message<number, void>('credit')
 const order = message<void, void>('order')
 const ask = message<void, void>('ask')
 
-async function bank(options: TestClusterOptions = {}) {
+async function bank(options: TestClusterOptions & { nodes?: number } = {}) {
   const world = { isBroken: true, credited: 0 }
   const setup = (node: Cluster) => {
     const wallets = node.sharded('wallets', {
