@@ -1,4 +1,4 @@
-/** Runs the processes of the auction example, and the `skein` command against them. */
+/** Runs the processes of the auction or the payments example, and the `skein` command against them. */
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
@@ -14,8 +14,12 @@ export const run = promisify(execFile)
 /** For `expect.poll`. Each attempt may start a process. */
 export const PATIENT = { timeout: 90_000, interval: 1000 }
 
-/** A nodeId is `worker-N` or `gateway-N`. The first three are the seeds. */
-export async function deploymentOf(nodeIds: readonly string[], shared: Record<string, string> = {}) {
+/** A nodeId names its script, as in `worker-1`. The first three are the seeds. */
+export async function deploymentOf(
+  nodeIds: readonly string[],
+  shared: Record<string, string> = {},
+  example = EXAMPLE,
+) {
   const folder = folderForTest()
   const addresses = (await reservePorts(nodeIds.length)).map((port) => `127.0.0.1:${port}`)
   const processes = new Map<string, { child: ChildProcess; exit: Promise<unknown[]> }>()
@@ -30,11 +34,11 @@ export async function deploymentOf(nodeIds: readonly string[], shared: Record<st
       SKEIN_NODE_ID: nodeId,
       SKEIN_LISTEN: addresses[nodeIds.indexOf(nodeId)],
       SKEIN_SEEDS: addresses.slice(0, 3).join(),
-      SKEIN_DATA_DIR: role === 'worker' ? dataDir(nodeId) : undefined,
+      SKEIN_DATA_DIR: role === 'gateway' ? undefined : dataDir(nodeId),
       ...shared,
       ...own,
     }
-    const child = spawn(process.execPath, [join(EXAMPLE, `${role}.mjs`)], {
+    const child = spawn(process.execPath, [join(example, `${role}.mjs`)], {
       env,
       stdio: ['ignore', 'pipe', 'inherit'],
     })
@@ -62,9 +66,10 @@ export async function deploymentOf(nodeIds: readonly string[], shared: Record<st
     return (await run(process.execPath, command, { env: base, cwd: folder })).stdout
   }
 
+  const freeze = (nodeId: string) => processes.get(nodeId)!.child.kill('SIGSTOP')
   const startAll = (some = nodeIds) => Promise.all(some.map((nodeId) => start(nodeId)))
   const stopAll = (signal?: NodeJS.Signals, some = [...processes.keys()]) =>
     Promise.all(some.map((nodeId) => stop(nodeId, signal)))
   onTestFinished(async () => void (await stopAll('SIGKILL')))
-  return { folder, dataDir, start, startAll, stop, stopAll, skein }
+  return { folder, dataDir, start, startAll, stop, stopAll, freeze, skein }
 }
