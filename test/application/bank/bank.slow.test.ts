@@ -3,7 +3,6 @@ import { expect, test } from 'vitest'
 import { createRandom } from '../../../src/base/time/random.js'
 import type { Cluster } from '../../../src/node/index.js'
 import { diskOf } from '../../../src/node/test-cluster/test-process.js'
-import { TEST_SEED } from '../../support/seed.js'
 import { testCluster } from '../../support/test-cluster.js'
 import { Choices } from '../world.js'
 import {
@@ -16,8 +15,8 @@ import {
   statement,
   THROWN,
 } from './bank.js'
+import { seeds } from './site.js'
 
-const COUNT = Number(process.env['SKEIN_BANK_SEEDS'] ?? 6)
 const ROUNDS = 14
 
 interface Call {
@@ -110,6 +109,4 @@ async function run(seed: number): Promise<void> {
   expect(heard.size).toBeGreaterThan(0)
 }
 
-const SEEDS = Array.from({ length: COUNT }, (_, index) => (TEST_SEED - 1) * COUNT + index + 1)
-
-test.each(SEEDS)('the bank keeps each booking whole with seed %i', run)
+test.each(seeds(6))('the bank keeps each booking whole with seed %i', run)
