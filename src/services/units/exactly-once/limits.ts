@@ -1,7 +1,5 @@
 /** The limits of stored messages, receipts and keys. Times are in milliseconds. */
 export const ONCE_LIMITS = {
-  /** The unanswered attempts from one sender to one recipient. */
-  inFlightMax: 1024,
   /** What the names and the stamp may add to a message. */
   envelopeBytes: 1024,
   /** How long a repeated attempt waits for an earlier one that is still running. It is then declined. */

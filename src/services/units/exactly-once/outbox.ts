@@ -13,6 +13,7 @@ import * as json from '../../../wire/json.js'
 import type { Entry } from '../../snapshots/format/entity-table.js'
 import { exceededLimit, type HeldLoad } from '../delivery/buffer-limits.js'
 import { bufferFull } from '../delivery/errors.js'
+import { DELIVERY_LIMITS } from '../delivery/limits.js'
 import type { Recipient } from '../delivery/pending-message.js'
 import { encodeType } from '../delivery/protocol.js'
 import { declined, reasonIn, type Stamp, verdictOf } from '../delivery/stamp.js'
@@ -292,7 +293,7 @@ export class Outbox {
     while (channel.pause === undefined && !this.table.hasEnded) {
       const message = channel.cursor
       if (message === undefined || message.stage === 'held') return
-      if (channel.inFlight >= (channel.failures === 0 ? ONCE_LIMITS.inFlightMax : 1)) return
+      if (channel.inFlight >= (channel.failures === 0 ? DELIVERY_LIMITS.unitMessagesMax : 1)) return
       channel.cursor = message.next
       if (message.stage !== 'due') continue
       const send = () => void this.#send(message, channel)
@@ -358,13 +359,13 @@ export class Outbox {
       const why = `${this.table.unit.name} has stopped on this node; its next owner may send the message`
       throw Object.assign(new SkeinError('ERR_SKEIN_FENCED', why), { maybeHandled: true })
     }
-    const response = post.request(to, type, payload, {
-      headers: head.headers,
-      ...limits,
-      idempotencyKey: key,
-    })
-    if (limits === undefined) response.catch((error) => post.reportLoss(to, message.bytes, error))
-    return response
+    if (limits !== undefined) return post.request(to, type, payload, { ...limits, idempotencyKey: key })
+    try {
+      post.send(to, type, payload, { headers: head.headers })
+    } catch (error) {
+      post.reportLoss(to, message.bytes, error)
+    }
+    return new Uint8Array()
   }
 
   /** `closes`: without a receipt, the recipient stores a failure, so that no late attempt runs. */

@@ -12,7 +12,6 @@ import { runningTurn } from '../../../messaging/turns/running-turn.js'
 import { HeldResponse, keptAnswer, type TurnResult, throwing } from '../state/held-response.js'
 import type { UnitAnswer } from '../unit.js'
 import type { Output, Turn, TurnState } from './turn.js'
-import type { Point } from './turn-messages.js'
 
 /** The serialized state of an instance. It is undefined if none is stored. An unchanged one stays the same object. */
 export type StateRecord = Uint8Array | undefined
@@ -187,11 +186,11 @@ export class Commits<Value = unknown> implements TurnState {
   }
 
   /** Stores the entries of the turn with its capture. */
-  #alongside({ turn }: Message, then?: (point: Point | undefined) => void): Alongside {
+  #alongside({ turn }: Message, then?: (point: number) => void): Alongside {
     return () => {
       const store = turn.messages?.mark()
       return () => {
-        const point = store?.(this.slot.record())
+        const point = store?.(this.slot.record()) ?? -1
         then?.(point)
       }
     }
@@ -259,7 +258,7 @@ export class Commits<Value = unknown> implements TurnState {
     if (this.isDiscarded) throw this.#loss?.error ?? discardedError(slot.id)
     message?.beforeSave?.()
     const releaseMessages = message?.turn.messagesSoFar()
-    let point: Point | undefined
+    let point = -1
     const alongside =
       message &&
       this.#alongside(message, (stored) => {
@@ -277,7 +276,7 @@ export class Commits<Value = unknown> implements TurnState {
     // If the write of an earlier message fails, its undo takes this capture back too.
     if (pending !== undefined) await pending
     if (message !== undefined) message.committed = message.record = record
-    if (point !== undefined) point.isSaved = true
+    message?.turn.messages?.keep(point)
     releaseMessages?.()
     return version
   }

@@ -22,11 +22,10 @@ import { topicOf } from '../unit-names.js'
 import type { StateRecord } from './commits.js'
 import type { Turn } from './turn.js'
 
-export interface Point {
+interface Point {
   readonly record: StateRecord
   /** Releases the messages that the handler had sent by then. */
   readonly release: () => void
-  isSaved: boolean
 }
 
 interface Item {
@@ -52,7 +51,9 @@ export class TurnMessages {
   #passed = 0
   /** The failed requests that the next point deletes. */
   readonly #failed: Item[] = []
-  readonly #points: Point[] = []
+  readonly #points: (Point | undefined)[] = []
+  /** The index of the last point that must stay, as far as that is certain. */
+  #kept = -1
   #lastRequests: Map<string, Item> | undefined
   /** Resolves when the last write of the turn has succeeded or failed. */
   #settled: Deferred<void> | undefined
@@ -115,7 +116,9 @@ export class TurnMessages {
         const response = await item.asked
         if (response !== undefined) return response
       }
-      return await this.#afterWrite(message, call, () => table.outbox.request(message, limits()))
+      const response = await this.#afterWrite(message, call, () => table.outbox.request(message, limits()))
+      if (message.stage === 'done') this.keep(item.storedAt)
+      return response
     } catch (error) {
       if (message.stage === 'held' || message.stage === 'failed') this.#onFailed(item)
       throw error
@@ -168,13 +171,13 @@ export class TurnMessages {
     return startIfStored()
   }
 
-  /** Call it as the state is serialized. Call the result with the record, in the step that stores that record. */
-  mark(): (record: StateRecord) => Point | undefined {
+  /** Call it as the state is serialized. Call the result in the step that stores the record: it returns the point's index. */
+  mark(): (record: StateRecord) => number {
     const { outbox } = this.table
     const [count, failed, release] = [this.#items.length, this.#failed.slice(), this.turn.messagesSoFar()]
     return (record) => {
-      if (this.#hasEnded || this.#undone !== undefined) return undefined
-      const index = this.#points.push({ record, release, isSaved: false }) - 1
+      if (this.#hasEnded || this.#undone !== undefined) return -1
+      const index = this.#points.push({ record, release }) - 1
       for (const item of failed) {
         item.droppedAt = Math.min(item.droppedAt, index)
         outbox.remove(item.message, item.message.head.sender)
@@ -186,8 +189,14 @@ export class TurnMessages {
         outbox.store(item.message)
       }
       if (this.turn.isRunning) this.attempt?.begin()
-      return this.#points[index]
+      return index
     }
+  }
+
+  /** No undo returns behind this point. So the earlier ones are freed, because each has a copy of the state. */
+  keep(index: number): void {
+    this.#points.fill(undefined, Math.max(0, this.#kept), Math.max(0, index))
+    this.#kept = Math.max(this.#kept, index)
   }
 
   /** Stores the outcome. `respond` returns the answer, or throws. `isChanged`: the state has changed regardless. */
@@ -202,7 +211,7 @@ export class TurnMessages {
     } catch (error) {
       const isKept = this.#undone
         ? this.#undone.kept !== undefined
-        : isChanged || this.#passed > 0 || this.#points.some(({ isSaved }) => isSaved)
+        : isChanged || this.#passed > 0 || this.#kept >= 0
       return isKept ? this.attempt?.begin() : this.attempt?.fail(error, this.turn.isStopping)
     }
     if (this.#undone === undefined) this.attempt?.succeed(answer)
@@ -212,7 +221,7 @@ export class TurnMessages {
   undo(): Point | undefined {
     const { outbox } = this.table
     if (this.#undone === undefined) {
-      let index = this.#points.findLastIndex(({ isSaved }) => isSaved)
+      let index = this.#kept
       for (const { message, storedAt } of this.#items)
         if (ACTED.includes(message.stage)) index = Math.max(index, storedAt)
       this.#undone = { kept: this.#points[index] }

@@ -1,4 +1,6 @@
 /** A handler's request to a unit (E8), and the undo after it. */
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { expect, it } from 'vitest'
 import { add, fail, type Handler, never, note, wallets } from './wallets.js'
 
@@ -125,6 +127,20 @@ it('is dropped with a handler that has caught its failure', async () => {
   await all.restart()
   await all.test.advance(30_000)
   expect([runs, await all.cents('anna', 'ben')]).toEqual([1, [100, 100]])
+})
+
+it('frees the earlier states of a handler that makes many', async () => {
+  setFlagsFromString('--expose-gc')
+  const collect = runInNewContext('gc') as () => void
+  const usedBytes = () => [collect(), collect(), process.memoryUsage().arrayBuffers][2]!
+  const all = await wallets()
+  const grownBytes = await all.call('anna', async (wallet) => {
+    wallet.log.push('x'.repeat(100_000))
+    const before = usedBytes()
+    for (let count = 0; count < 100; count += 1) await pay(all, wallet, 'ben')
+    return usedBytes() - before
+  })
+  expect(grownBytes).toBeLessThan(5_000_000)
 })
 
 it('keeps the order of its handler, also at the first use of each type', async () => {

@@ -79,6 +79,29 @@ it('is not stored if it has a timeout, or its recipient has no state', async () 
   expect(runs).toBe(2)
 })
 
+it('is a plain one-way message for a unit without a state that starts later', async () => {
+  const { test, call } = await wallets()
+  const node = test.running[0]!
+  const failures: unknown[] = []
+  node.on('handlerFailed', (event) => failures.push(event))
+  const kinds: string[] = []
+  node.use((call, next) => [call.unit === 'late' && kinds.push(call.kind), next()][1] as never)
+  await call('anna', () => node.unit('late').send('hello'))
+  node.singleton('late', { handle: fail })
+  await test.advance(5000)
+  expect([kinds, failures.length]).toEqual([['message', 'message'], 1])
+})
+
+it('is not overtaken by a read of a later handler, even in a burst', async () => {
+  const { send, peek, request, test } = await wallets()
+  const one = add(1)
+  void request('anna', () => {
+    for (let count = 0; count < 1100; count += 1) send('ben', one)
+  })
+  const seen = peek('anna', () => peek('ben', ({ cents }) => cents))
+  expect(await test.advanceUntil(seen)).toBe(1200)
+})
+
 it('throws at the limit of its recipient, and others still get theirs', async () => {
   const { test, call, send, cents } = await wallets()
   await call('bank', () => {
