@@ -52,6 +52,10 @@ export class Inbox {
     }
   }
 
+  get hasReceipts(): boolean {
+    return this.#numbers.size > 0
+  }
+
   get floorIds(): readonly string[] {
     return Array.from(this.#floors.keys(), (from) => entryId('floor', from))
   }

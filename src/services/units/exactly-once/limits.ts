@@ -6,6 +6,9 @@ export const ONCE_LIMITS = {
   duplicateMs: 5000,
   /** How often a unit that has receipts asks their senders for their floors. */
   floorMs: 10_000,
+  /** How long a singleton or job that stops waits for its messages and floors, and how often it asks. */
+  settleMs: 500,
+  settleRetryMs: 10,
   /** The exceptions that a floor lists. They fit the lowest `messageBytesMax`. */
   openNumbersMax: 2048,
   /** The timeout of one command between units. */

@@ -2,7 +2,7 @@
  * The stored messages, receipts and keys of one running shard, singleton or job. They are entries of the same table as
  * its states, so one write saves them together. The rules are E1 to E17 in docs/internals/rules.md.
  */
-import { sleep } from '../../../base/time/delays.js'
+import { sleep, waitAtMost } from '../../../base/time/delays.js'
 import { type Entry, OWN_ID_START } from '../../snapshots/format/entity-table.js'
 import { SHARD_SIGN } from '../allocation/offer.js'
 import { retryPauseMs } from '../delivery/stamped-calls.js'
@@ -14,6 +14,7 @@ import { entryId } from './entries.js'
 import type { Exchange } from './exchange.js'
 import { Inbox } from './inbox.js'
 import { Keys } from './keys.js'
+import { ONCE_LIMITS } from './limits.js'
 import { Outbox } from './outbox.js'
 
 /** The entries of a unit's snapshot. */
@@ -80,6 +81,16 @@ export class MessageTable {
       await sleep(this.exchange.clock, retryPauseMs(retries))
     }
     return false
+  }
+
+  /** Gives a singleton or job that stops a moment to send its messages, and to delete its receipts. */
+  async settle(): Promise<void> {
+    const { clock } = this.exchange
+    const endMs = clock.nowMs() + ONCE_LIMITS.settleMs
+    while ((this.inbox.hasReceipts || this.outbox.messages.size > 0) && clock.nowMs() < endMs) {
+      await sleep(clock, ONCE_LIMITS.settleRetryMs)
+      await waitAtMost(this.inbox.collect(), clock, Math.max(1, Math.ceil(endMs - clock.nowMs())))
+    }
   }
 
   /**

@@ -39,9 +39,8 @@ export interface ShardReply {
   readonly hasMore?: boolean | undefined
   /** The entries that accompany the rows, such as their keys and outgoing messages. */
   readonly own?: readonly Row[] | undefined
-  /** For `forCut`: the node that will have the checkpoint, and its last cut. The rows are then the stale entities. */
+  /** For `forCut`: the node that will have the checkpoint. The rows are then the stale entities. */
   readonly owner?: Uid | undefined
-  readonly cut?: number | undefined
   readonly fence?: number | undefined
 }
 
@@ -70,7 +69,6 @@ export const REPLY = json.object<ShardReply>({
   hasMore: json.optional(json.flag),
   own: json.optional(ROWS),
   owner: json.optional(json.uid),
-  cut: json.optional(json.count),
   fence: json.optional(json.count),
 })
 

@@ -1,8 +1,8 @@
 /**
  * Exports units as one consistent cut (E12 to E15):
  *
- * 1. The owner of each unit names its fencing token and the last cut of its node.
- * 2. All these nodes take a higher cut.
+ * 1. The owner of each unit names its fencing token.
+ * 2. Only then does each of these nodes name its last cut, because another export may raise it. All take a higher one.
  * 3. Each unit confirms that it still runs with that token. So any successor starts after all nodes have taken the cut.
  * 4. The exporter reads the checkpoints. Until it has yielded a line, any failure only makes it start again.
  */
@@ -24,7 +24,7 @@ import { PARCEL_TOPIC } from './parcels.js'
 import { type OperatorPorts, serveMembers } from './single-units.js'
 
 const TOPIC = 'skein:unit-cut'
-const ACTIONS = ['take', 'confirm', 'read', 'readReceipts'] as const
+const ACTIONS = ['note', 'take', 'confirm', 'read', 'readReceipts'] as const
 const REQUEST = json.object({
   action: json.oneOf(...ACTIONS),
   cut: json.count,
@@ -40,6 +40,7 @@ export function serveCuts({ units }: OperatorPorts): void {
     const [request, cuts] = [json.decode(REQUEST, bytes), units.exchange?.cuts]
     if (request === undefined || cuts === undefined) return undefined
     const { action, cut, unit, fence } = request
+    if (action === 'note') return json.encode(json.count, cuts.number)
     cuts.advance(cut)
     if (action === 'take') return cuts.keep(cut) && new Uint8Array()
     if (action === 'confirm') return (await cuts.confirm(cut, unit, fence)) ? new Uint8Array() : undefined
@@ -138,10 +139,13 @@ class ExportedCut {
   /** Steps 2 to 4, up to `readAheadBytes`. */
   async take(): Promise<void> {
     const sources = [...this.#sources.values()]
-    for (const { owner, cut = 0 } of [...this.prepared.values()].flatMap((reply) => reply ?? [])) {
-      if (owner !== undefined) this.#owners.add(owner)
-      this.#number = Math.max(this.#number, cut + 1)
-    }
+    for (const reply of this.prepared.values()) if (reply?.owner !== undefined) this.#owners.add(reply.owner)
+    let last = 0
+    await inGroups([...this.#owners], async (owner) => {
+      const noted = json.decode(json.count, await this.#ask('note', 'a node', { owner }))!
+      last = Math.max(last, noted)
+    })
+    this.#number = last + 1
     await this.#tellOwners()
     await inGroups(sources, (source) => this.#confirm(source))
     let bytes = 0

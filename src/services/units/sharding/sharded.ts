@@ -6,7 +6,7 @@ import { namesOf, Reader } from '../../../base/options/reader.js'
 import { type ShellClock, TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
 import { concurrencyCheck } from '../../../messaging/flow/handle-options.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
-import { SHARD_SIGN } from '../allocation/offer.js'
+import { type Offer, SHARD_SIGN } from '../allocation/offer.js'
 import type { Unit } from '../delivery/unit.js'
 import { keyWindowOf } from '../host.js'
 import { UNIT_LIMITS } from '../limits.js'
@@ -77,13 +77,7 @@ export function sharded(
     countPorts &&
     new ShardCount(name, shards, { ...countPorts, snapshots: isPersisted ? countPorts.snapshots : undefined })
   const running = new Map<string, Entities>()
-  const offer = {
-    group: name,
-    placement: 'spread',
-    shards,
-    standBy: undefined,
-    stateVersion: type?.version,
-  } as const
+  const offer = offerOf(name, shards, type?.version)
   units.offer(offer, {
     isPersisted,
     savesBeforeResponse: snapshots === 'eachMessage',
@@ -126,6 +120,10 @@ export function sharded(
     },
   })
   return handleOf(units, sender, name, shards, running)
+}
+
+function offerOf(group: string, shards: number, stateVersion: number | undefined): Offer {
+  return { group, placement: 'spread', shards, standBy: undefined, stateVersion }
 }
 
 function readPersistence(reader: Reader, factory: object) {

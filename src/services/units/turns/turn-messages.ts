@@ -5,7 +5,7 @@
  * Each such capture is a *point*. An undo returns to the last point that another unit may have acted on, or that
  * `save()` has stored (E8). The result is what a crash at that point would have left.
  */
-import { isSkeinError, SkeinError } from '../../../base/errors.js'
+import { SkeinError } from '../../../base/errors.js'
 import { currentContext } from '../../../base/platform/async-context.js'
 import { Deferred } from '../../../base/time/deferred.js'
 import type { Payload } from '../../../messaging/bytes.js'
@@ -138,18 +138,14 @@ export class TurnMessages {
     }
     const [outcome] = await Promise.allSettled([turn.request({ ...call, start }), earlier?.asked])
     await captured
-    const error = outcome.status === 'rejected' ? outcome.reason : undefined
-    // A request that may have been handled is delivered, so one that may write goes on.
-    const goesOn = !isReadOnly && !isAnswer(error) && (error as SkeinError).maybeHandled === true
-    if (outcome.status === 'rejected' && !goesOn) throw error
-    const response = outcome.status === 'fulfilled' ? outcome.value : undefined
-    item.isWrite = response === undefined || earlier?.isWrite === true
-    message.maybeHandled = goesOn
-    if (isSkeinError(error, 'ERR_SKEIN_TIMEOUT') || isSkeinError(error, 'ERR_SKEIN_ABORTED')) {
-      const limits = () => ({ timeoutMs: Number.POSITIVE_INFINITY })
-      await this.#afterWrite(message, { ...call, limits }, async () => outbox.release(message))
+    if (outcome.status === 'rejected') {
+      const error = outcome.reason
+      // A handler that writes has not run, and never will. Its caller must not wait for that effect.
+      if (!isReadOnly && !isAnswer(error)) Object.assign(error, { maybeHandled: false })
       throw error
     }
+    const response = outcome.value
+    item.isWrite = response === undefined || earlier?.isWrite === true
     if (item.isWrite) return undefined
     message.stage = 'plain'
     outbox.remove(message)

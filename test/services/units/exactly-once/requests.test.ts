@@ -91,7 +91,7 @@ it.each(
 })
 
 it.each([true, false])(
-  'is handled after its timeout, and its debit stays; first use: %s',
+  'is handled after its timeout, or undone if it has only asked so far: %s',
   async (isFirst) => {
     const { test, call, request, cents } = await wallets()
     if (!isFirst) await call('anna', () => request('ben', add(0)))
@@ -99,7 +99,7 @@ it.each([true, false])(
     const late = call('anna', (wallet) => add(-10)(wallet) && request('ben', add(10), { timeoutMs: 1000 }))
     await expect(late).rejects.toMatchObject({ cause: { code: 'ERR_SKEIN_TIMEOUT' } })
     await test.advance(10_000)
-    expect(await cents('anna', 'ben')).toEqual([90, 110])
+    expect(await cents('anna', 'ben')).toEqual(isFirst ? [100, 100] : [90, 110])
   },
 )
 
