@@ -9,12 +9,15 @@ import { noteHandler } from '../../messaging/turns/running-turn.js'
 import { wrapHandler } from './delivery/in-place.js'
 import { abandonTimeOf, type HostedUnit, handleOf } from './host.js'
 import { UNIT_LIMITS } from './limits.js'
-import type { RunningUnit, UnitAnswer, UnitContext, UnitProgram } from './unit.js'
+import type { UnitAnswer, UnitContext, UnitProgram } from './unit.js'
 import type { UnitService } from './unit-service.js'
 
 /** What a singleton factory may return. Declare the singleton with a `state` to persist one. */
-export interface Singleton extends Omit<RunningUnit, 'snapshot' | 'handle' | 'storage'> {
+export interface Singleton {
   readonly handle?: ((bytes: Uint8Array) => UnitAnswer | Promise<UnitAnswer>) | undefined
+  /** The background work. It should resolve soon after the signal aborts. */
+  readonly work?: Promise<void> | undefined
+  readonly stop?: (() => void | Promise<void>) | undefined
 }
 
 /** Called on each start. It may be a long-running loop like `run`, but messages wait until it returns. */

@@ -542,7 +542,8 @@ export class UnitSupervisor {
     if (this.#stopReason === 'closed' || this.#stopReason === 'fenced') return
     this.#isUnsaved = true
     const { table } = incarnation.turns
-    if (table?.isShard === false && table.storage.entries.ownCount > 0) await this.#mailbox.turn(() => table.settle())
+    if (table?.isShard === false && table.storage.entries.ownCount > 0)
+      await this.#mailbox.turn(() => table.settle())
     await this.#saveAs('automatic', (snapshot) => this.#mailbox.turn(snapshot))
     this.#isUnsaved = false
   }

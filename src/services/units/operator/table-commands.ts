@@ -8,7 +8,7 @@ import { base64Of, type Row, type ShardReply } from './commands.js'
 /** The reply to `forCut`. */
 export function cutOf({ exchange, unit }: MessageTable, staleIds: readonly string[]): ShardReply {
   const rows = staleIds.map((id) => ({ id, isStale: true }))
-  return { rows, owner: exchange.uid, cut: exchange.cuts.number, fence: unit.fence }
+  return { rows, owner: exchange.uid, fence: unit.fence }
 }
 
 export function ownRowsOf(table: MessageTable, entity: string): Row[] {
