@@ -91,7 +91,7 @@ export interface ImportFinding {
 }
 
 /** A message that an entity has stored, and that is not known to be handled. */
-export interface StoredMessage {
+export interface ListedMessage {
   readonly id: string
   /** The entity that has sent it, or the recipient that has parked it. */
   readonly entity: string
@@ -112,7 +112,10 @@ export interface StoredMessage {
 
 export interface MessageOperator {
   /** Resolves with one page, by shard and then by age. `after` is the `next` of the previous page. */
-  list(entity?: string, after?: string): Promise<{ count: number; messages: StoredMessage[]; next?: string }>
+  list(
+    entity?: string,
+    after?: string,
+  ): Promise<{ count: number; messages: ListedMessage[]; next?: string | undefined }>
   /** Resolves once the deletion is saved. False if the message was not stored. */
   delete(id: string): Promise<boolean>
 }

@@ -19,7 +19,7 @@ const INTEGERS = {
   PhaseFacts: 'minMembers minMembersByRole',
   SnapshotFacts: 'elsewhere avoided uncopied',
   StoredEntity: 'version alarmAtMs',
-  StoredMessage: 'storedAtMs bytes',
+  ListedMessage: 'storedAtMs bytes',
   TransportStatus: 'callerCount',
   UnitFault: 'count messages',
   UnitOwnership: 'shards',

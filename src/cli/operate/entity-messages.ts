@@ -1,6 +1,6 @@
 /** `skein entities messages` and `delete-message`. */
 import { once } from 'node:events'
-import type { StoredMessage } from '../../cluster/entity-operator.js'
+import type { ListedMessage } from '../../cluster/entity-operator.js'
 import { tableLines } from '../table.js'
 import { printable } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
@@ -23,7 +23,7 @@ export async function listMessages({ client, name, flags, print }: Call, id?: st
   } while (after !== undefined)
 }
 
-function cellsOf({ id, entity, isParked, storedAtMs, type = '-', to, error = '' }: StoredMessage): string[] {
+function cellsOf({ id, entity, isParked, storedAtMs, type = '-', to, error = '' }: ListedMessage): string[] {
   const since = `${new Date(storedAtMs).toJSON().slice(0, 19)}Z`
   const recipient = to.id === undefined ? to.name : `${to.name}/${to.id}`
   const cells = [id, entity, isParked ? 'parked' : 'pending', since, type, recipient, error]

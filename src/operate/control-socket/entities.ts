@@ -7,9 +7,9 @@ import { Reader } from '../../base/options/reader.js'
 import type {
   CheckingEntityOperator,
   ImportFinding,
+  ListedMessage,
   NamingOperator,
   StoredEntity,
-  StoredMessage,
   StoredName,
 } from '../../cluster/entity-operator.js'
 import type { Operator } from '../../cluster/operator.js'
@@ -58,7 +58,7 @@ export interface EntityResult {
   /** The result of `check`. */
   readonly findings?: readonly ImportFinding[]
   /** The result of `messages`. */
-  readonly messages?: readonly StoredMessage[]
+  readonly messages?: readonly ListedMessage[]
 }
 
 const ARGUMENTS = {

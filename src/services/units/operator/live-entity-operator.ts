@@ -81,7 +81,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
       )
     this.#isSingle = shards === 0
     this.#shards = Math.max(1, shards)
-    this.messages = new LiveMessageOperator(units.exchange!, name, shards)
+    this.messages = new LiveMessageOperator(ports.units.exchange!, name, shards)
   }
 
   async *list(options?: EntityScanOptions) {

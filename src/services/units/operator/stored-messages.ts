@@ -3,7 +3,7 @@ import { isUtf8 } from 'node:buffer'
 import { SkeinError } from '../../../base/errors.js'
 import { InvalidOptionError } from '../../../base/options/invalid-option.js'
 import { sleep } from '../../../base/time/delays.js'
-import { entityIdCheck, type MessageOperator, type StoredMessage } from '../../../cluster/entity-operator.js'
+import { entityIdCheck, type ListedMessage, type MessageOperator } from '../../../cluster/entity-operator.js'
 import { isBytes } from '../../../messaging/bytes.js'
 import * as json from '../../../wire/json.js'
 import { shardOf } from '../allocation/offer.js'
@@ -27,12 +27,12 @@ export const MESSAGE_COMMANDS = {
 
 export interface MessageReply {
   /** Their ids are only their numbers. */
-  readonly messages?: readonly StoredMessage[] | undefined
+  readonly messages?: readonly ListedMessage[] | undefined
   readonly deletion?: 'deleted' | 'absent' | 'inUse' | undefined
 }
 
 export const MESSAGE_REPLY = {
-  messages: json.optional(json.list(json.unchecked<StoredMessage>())),
+  messages: json.optional(json.list(json.unchecked<ListedMessage>())),
   deletion: json.optional(json.oneOf('deleted', 'absent', 'inUse')),
 }
 
@@ -61,8 +61,8 @@ export async function executeMessageCommand(
   )
 }
 
-function pageOf({ outbox }: MessageTable, after: string, entity: string | undefined): StoredMessage[] {
-  const page: StoredMessage[] = []
+function pageOf({ outbox }: MessageTable, after: string, entity: string | undefined): ListedMessage[] {
+  const page: ListedMessage[] = []
   let bytes = 0
   for (const [number, message] of outbox.messages) {
     if (number <= after || (entity !== undefined && message.head.sender !== entity)) continue
@@ -74,7 +74,7 @@ function pageOf({ outbox }: MessageTable, after: string, entity: string | undefi
   return page
 }
 
-function rowOf(message: Outgoing): StoredMessage {
+function rowOf(message: Outgoing): ListedMessage {
   const { number, head, isParked, error, payload } = message
   const type = typeOfMessage(message)
   const hasName = type !== undefined && message.type === undefined
@@ -101,7 +101,7 @@ export class LiveMessageOperator implements MessageOperator {
     const count = Math.max(1, this.shards)
     const only = entity === undefined ? undefined : shardNumberOf(entityIdCheck(entity, 'id'), count)
     let [shard, number] = after === undefined ? [only ?? 0, ''] : this.#split(after, 'after')
-    const messages: StoredMessage[] = []
+    const messages: ListedMessage[] = []
     while (shard <= (only ?? count - 1)) {
       const { messages: found = [] } = await this.#ask(shard, { type: 'messages', entity, after: number })
       for (const one of found)
