@@ -48,7 +48,7 @@ export interface EntityResult {
   readonly count: number
   readonly entities?: readonly (StoredEntity & { readonly isRunning?: boolean; readonly name?: string })[]
   /** The `after` of the next page. Absent on the last one. */
-  readonly next?: string
+  readonly next?: string | undefined
   /** The running entities whose changes since their last snapshot are missing. */
   readonly stale?: readonly string[]
   /** The result of `names`. */

@@ -86,7 +86,9 @@ export class Site {
         clock: new ProcessClock(test.network.clock),
       },
     )
-    this.#client = await walletsOf(client)
+    // A client calls only entities.
+    const unit = (name: string) => test.running[0]!.unit(name)
+    this.#client = await walletsOf({ shardedProxy: (name) => client.shardedProxy(name), unit })
   }
 
   /** Calls from any member, or from the client. */
