@@ -29,11 +29,13 @@ test.each(['succeeds', 'is deleted'])('a crash loop is reported until its messag
   await run.advanceUntil(
     run.nodes[0].shardedProxy('orders').then((orders) => orders.entity('a').request(work)),
   )
-  for (; crashes < 3; crashes += 1) {
+  while (crashes < 3) {
     await run.advanceUntil(() => victim, { timeoutMs: 120_000 })
-    run.crash(victim!)
-    await run.restart(victim!)
+    crashes += 1
+    const node = victim!
     victim = undefined
+    run.crash(node)
+    await run.restart(node)
   }
   const crashFaults = () =>
     run.running.map(({ operator }) => operator.faults().find(({ reason }) => reason === 'crash'))

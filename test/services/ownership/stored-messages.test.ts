@@ -47,7 +47,7 @@ async function bank(options: TestClusterOptions & { nodes?: number } = {}) {
 
 function gaugesOf(nodes: readonly Cluster[]): number[] {
   const readings = nodes.map((node) => new MeteredMember(node, '_').read())
-  return UNITS.filter(({ name }) => name.startsWith('messages_')).map(({ read }) =>
+  return UNITS.filter(({ name }) => /messages_p/.test(name)).map(({ read }) =>
     readings.reduce((sum, reading) => sum + (read(reading) as { wallets: number }).wallets, 0),
   )
 }

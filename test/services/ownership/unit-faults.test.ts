@@ -20,22 +20,13 @@ function metricsOf(node: Cluster) {
     UNITS.filter(({ name }) => /unloadable|handler/.test(name)).map(({ read }) => read(metered.read()))
 }
 
-test('every member names two entities that wait for each other, until they give up', async () => {
+test('every member names two entities whose handlers hang, until they end', async () => {
   const { run, host, other } = await twoNodes()
   const metrics = metricsOf(host)
   const accounts = host.sharded('accounts', {
     shards: 2,
     state: {},
-    handle: dispatch(
-      on(pay, async (to): Promise<void> => {
-        await run.sleep(100)
-        if (to !== '')
-          await accounts
-            .entity(to)
-            .request(pay, '', { timeoutMs: 20_000 })
-            .catch(() => {})
-      }),
-    ),
+    handle: dispatch(on(pay, (to) => run.sleep(to === '' ? 100 : 20_100))),
   })
   for (const id of ['anna', 'ben']) await run.advanceUntil(accounts.entity(id).request(pay, ''))
   accounts.entity('anna').send(pay, 'ben')

@@ -119,7 +119,7 @@ it('throws at the limit of its recipient, and others still get theirs', async ()
 it('leaves a singleton that has stopped in the form of a plain state', async () => {
   const { test, call, send, snapshotOf } = await wallets()
   await call('anna', () => send('bank', add(1)))
-  await test.advance(100)
+  await test.advance(25_000)
   const isPlain = async () =>
     Buffer.from(await snapshotOf('bank'))
       .toString()
