@@ -16,6 +16,8 @@ export function exportLedgers(world: World, from: Process) {
         yield* operator.entities(name).export()
     }
     for await (const { id, state, version = 0 } of stored()) {
+      // Such a line has only stored messages.
+      if (state === undefined) continue
       const { revision, total } = state as Ledger
       const { depth, mustBeDiscarded } = world.history.revisions[revision]!
       if (from.isCrashed) return
