@@ -17,6 +17,10 @@ import { releasedSnippets } from './snippets.js'
  */
 const INTENDED_BREAKS: readonly string[] = [
   // One entry per line.
+  'Singleton save',
+  'Singleton isConcurrent',
+  'Singleton interrupt',
+  'Singleton snapshotPhase',
 ]
 
 const RELEASED: { values: Api; declarations: Api } = JSON.parse(
