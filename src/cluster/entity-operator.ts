@@ -4,6 +4,7 @@ import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { namesOf, Reader } from '../base/options/reader.js'
 import { encodeHeaders } from '../messaging/headers.js'
 import * as json from '../wire/json.js'
+import { WITHOUT_RECEIPTS } from '../wire/previous-release.js'
 
 /** An entity's saved state, as plain JSON data. It has `state` or `base64`, unless it has only messages or keys. */
 export interface StoredEntity {
@@ -193,7 +194,7 @@ export function checkStoredEntity(given: unknown): StoredEntity {
     throw new InvalidOptionError(
       'entity.id',
       '(not shown)',
-      'an id that does not begin with \\u0001. Such a line is a message or key that 0.9.0 has exported; export again with this release, or remove these lines to go without them',
+      `an id that does not begin with \\u0001. Such a line is a message or key that ${WITHOUT_RECEIPTS} has exported; export again with this release, or remove these lines to go without them`,
     )
   reader.required('id', entityIdCheck)
   reader.optional('version', count, undefined)

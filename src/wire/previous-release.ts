@@ -28,3 +28,9 @@ export const UPGRADE_STEP =
 
 /** Up to 0.9.0, a control socket takes JSON lines. The command line recognizes it by its reply to HTTP. */
 export const JSON_LINES_SOCKET = { releases: '0.9.0 or older', reply: 'ERR_MALFORMED_REQUEST' } as const
+
+/**
+ * 0.9.0 knows no stamps, cuts or tickets, and takes skein's own entries for entities. The code that allows for that
+ * names this constant, or uses `Exchange.isMixed`.
+ */
+export const WITHOUT_RECEIPTS = '0.9.0'

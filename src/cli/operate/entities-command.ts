@@ -76,7 +76,7 @@ async function exportAll(call: Call): Promise<void> {
   const { names = [], canExportAll } = await ask(call.client, { action: 'names' })
   const exported = canExportAll ? await scan(call, 'exportAll') : new Set<string>()
   for (const { name, isDeclared } of names) {
-    // A node of 0.9.0 exports one name at a time.
+    // A node `WITHOUT_RECEIPTS` exports one name at a time.
     const found = canExportAll
       ? exported
       : await scan({ ...call, name }, isDeclared ? 'export' : 'exportStored')

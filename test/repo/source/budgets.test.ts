@@ -11,7 +11,7 @@ import { ROOT } from './tree.js'
 const RELEASED_LINES = 164_948
 
 /** What stored messages and consistent exports have added beyond that. As much must be deleted before the release. */
-const EXCESS_LINES = 2_612
+const EXCESS_LINES = 2_622
 
 const BUDGETS: Readonly<Record<string, number>> = {
   'src/base': 2_020,
@@ -21,7 +21,7 @@ const BUDGETS: Readonly<Record<string, number>> = {
   'src/discovery': 2_140,
   'src/messaging': 21_670,
   'src/cluster': 8_000,
-  'src/services': 37_250,
+  'src/services': 37_260,
   'src/operate': 8_130,
   'src/node': 4_410,
   'src/integrations': 3_150,

@@ -25,7 +25,7 @@ export type ShardCommand =
       readonly type: 'scan'
       readonly after?: string | undefined
       readonly withRecords: boolean
-      /** Asks for an `owner` in place of the records. 0.9.0 ignores it. */
+      /** Asks for an `owner` in place of the records. An owner `WITHOUT_RECEIPTS` ignores it. */
       readonly forCut?: boolean | undefined
     }
   | { readonly type: 'show'; readonly id: string }

@@ -57,7 +57,7 @@ export interface Source {
   includes(id: string): boolean
   /** Step 1. Undefined if no member declares the unit. */
   prepare(): Promise<ShardReply | undefined>
-  /** Reads a unit that has no checkpoint: it does not run, has no table, or its owner is of 0.9.0. */
+  /** Reads a unit that has no checkpoint: it does not run, has no table, or its owner is `WITHOUT_RECEIPTS`. */
   read(prepared: ShardReply | undefined): Promise<Iterable<Entry>>
 }
 

@@ -16,6 +16,7 @@ import {
   staleText,
 } from '../../../cluster/entity-operator.js'
 import * as json from '../../../wire/json.js'
+import { WITHOUT_RECEIPTS } from '../../../wire/previous-release.js'
 import { atOnce } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'
@@ -304,7 +305,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
       throw new InvalidOptionError(
         'entity',
         id,
-        'no messages or keys while a member runs 0.9.0; upgrade it first',
+        `no messages or keys while a member runs ${WITHOUT_RECEIPTS}; upgrade it first`,
       )
     if (!keys.every(({ base64 }) => isKeyEntry(Buffer.from(base64, 'base64'))))
       throw new InvalidOptionError('entity', id, 'keys as an export has printed them')

@@ -38,7 +38,7 @@ export class Parcels {
     this.#bytesMax = messageBytesMax - ONCE_LIMITS.envelopeBytes
   }
 
-  /** By default, only what exceeds a message becomes a ticket, because 0.9.0 knows no tickets. */
+  /** By default, only what exceeds a message becomes a ticket, because a member `WITHOUT_RECEIPTS` knows none. */
   packResponse(bytes: Uint8Array, bytesMax = this.#bytesMax): Uint8Array {
     return bytes.length <= bytesMax ? bytes : this.#ticketFor(++this.#lastId, { bytes, isResponse: true })
   }

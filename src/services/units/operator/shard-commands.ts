@@ -102,7 +102,7 @@ export class ShardCommands {
     return findings
   }
 
-  /** Only an export through a member of 0.9.0 reads pages of records. */
+  /** Only an export through a member `WITHOUT_RECEIPTS` reads pages of records. */
   async #readAll(page: ShardReply): Promise<ShardReply> {
     const ids = page.rows.map(({ id }) => id)
     await this.ports.refresh(ids)
