@@ -172,18 +172,23 @@ export class Services {
     serveStoredNames(this)
     serveCuts(this)
     this.locks = new Locks(this.#lockRuntime(), resources.messageBytesMax)
-    this.ownership = new OwnershipService({
-      runtime,
-      directory,
-      inventory: (prefix) => localInventory(this.units, this.locks, prefix),
-      coordinator: () => authority.coordinator,
-      waitText: () => authority.waitText,
-    })
+    this.ownership = this.#createOwnership()
     // A singleton that backs off after crashes keeps running, so no start would end its record.
     const mayFail = (unit: string) =>
       this.units.supervisor(unit) !== undefined && !this.units.faults.has('crash', unit, undefined)
     recordFailures(runtime, directory, mayFail)
     serveShardLocations(runtime.cluster, directory)
+  }
+
+  #createOwnership(): OwnershipService {
+    const { directory, authority } = this
+    return new OwnershipService({
+      runtime: this.#runtime,
+      directory,
+      inventory: (prefix) => localInventory(this.units, this.locks, prefix),
+      coordinator: () => authority.coordinator,
+      waitText: () => authority.waitText,
+    })
   }
 
   get hasExternalSnapshots(): boolean {
