@@ -38,7 +38,8 @@ function brokenRule(history: History, call: Call): string | undefined {
   const receivers = new Set(handlings.map(({ by }) => by))
   // A session repeats a message for the next process of its receiver.
   const handlingsMax = kind === 'session' ? receivers.size : Math.min(call.copies, receivers.size)
-  if (!call.idempotent && handlings.length > handlingsMax) return 'no message is handled twice'
+  if (!call.idempotent && !call.isOutgoing && handlings.length > handlingsMax)
+    return 'no message is handled twice'
   if (from.isCrashed && (endMs === undefined || endMs >= from.endMs!)) return undefined
   if (endMs === undefined) return 'every call settles'
   if (

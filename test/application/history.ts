@@ -15,6 +15,8 @@ export interface Call {
   /** The caller has named a member that did not serve, or that it did not know yet. */
   isMisaddressed?: boolean
   idempotent?: boolean
+  /** A handler's request that is saved with its state. It runs again if the effect of a run is lost. */
+  isOutgoing?: boolean
   timeoutMs?: number
   signal?: AbortSignal | undefined
   /** The handler leaves a state that fails the schema. */
@@ -37,6 +39,8 @@ export interface Revision {
   readonly parent: number
   /** The number of changes since the initial state. */
   readonly depth: number
+  /** The id of the call that has made it. */
+  readonly call?: number | undefined
   /** The change is invalid, or its handler threw with `undoOnError`. */
   mustBeDiscarded?: boolean
 }
@@ -127,8 +131,12 @@ export class History {
     this.trace(`${by.name} handles #${id}`)
   }
 
-  revise(parent: number): number {
-    return this.revisions.push({ parent, depth: this.revisions[parent]!.depth + 1 }) - 1
+  revise(parent: number, call?: number): number {
+    if (call !== undefined && this.calls[call]!.isOutgoing)
+      for (let at = parent; at !== INITIAL; at = this.revisions[at]!.parent)
+        if (this.revisions[at]!.call === call)
+          this.violate('a stored request takes effect once', describeCall(this.calls[call]!))
+    return this.revisions.push({ parent, depth: this.revisions[parent]!.depth + 1, call }) - 1
   }
 
   delete(ledger: string, parent: number, fence: number): number {

@@ -144,6 +144,7 @@ class Handlers {
       const signal = world.plan.isGraceful ? undefined : context.signal
       const nested = world.history.call('request', process, change.nested, (call) => {
         call.signal = signal
+        call.isOutgoing = !world.has('manualSaves') && !world.plan.isGraceful
         // Without faults, the outer call never ends first, so its cancellation needs no excuse.
         const parent = world.plan.isGraceful ? context : undefined
         return requestLedger(world, call, {}, { timeoutMs: 3000, signal, parent })
@@ -211,12 +212,16 @@ class Handlers {
     if (world.shouldThrow(0.5)) throw rejection('the alarm failed after its save')
   }
 
-  #finishWrite({ alarmAfterMs, effect }: Write, ledger: Ledger, context: ClockedEntityContext) {
+  #finishWrite(
+    { id, alarmAfterMs, effect }: Write & { id: number },
+    ledger: Ledger,
+    context: ClockedEntityContext,
+  ) {
     const { world } = this
     const parent = this.#revisionOf(ledger, context)
     if (context.id !== undefined) checkDate(world, context)
     if (effect === 'delete') return this.#delete(parent, context)
-    ledger.revision = world.history.revise(parent)
+    ledger.revision = world.history.revise(parent, id)
     const revision = world.history.revisions[ledger.revision]!
     world.history.trace(
       `${this.process.name} writes revision ${ledger.revision} of ${context.id ?? SINGLETON} after ${parent}`,
