@@ -6,6 +6,7 @@ import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { systemClock } from '../../../src/base/time/clock.js'
 import { Backlog } from '../../../src/messaging/flow/backlog.js'
+import { AsyncPace } from '../../../src/messaging/inbox/async-pace.js'
 import { deadlineOf } from '../../../src/messaging/message-context.js'
 import { createTransport, type MessageHandler, message } from '../../../src/node/index.js'
 import { Lane } from '../../../src/transport/data/lane.js'
@@ -142,6 +143,11 @@ describe.skipIf(NATIVE_MISSING)('a call on the addon', () => {
     const { ask } = await connected((value) => {
       if (events.push(value) === 1) process.nextTick(() => events.push('tick'))
     })
+    // On a busy machine, a handler can seem slow or spend the turn's time. The next one would then wait for a later turn.
+    for (const method of ['hasTime', 'hasTimeAt'] as const)
+      spyOn(Backlog.prototype, method).mockReturnValue(true)
+    const room = vi.spyOn(AsyncPace.prototype, 'hasRoom', 'get').mockReturnValue(true)
+    onTestFinished(() => room.mockRestore())
     // After two bursts, the request table has its slots, and the requests share a write.
     for (const _ of [1, 2, 3]) {
       events.length = 0
