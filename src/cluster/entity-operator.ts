@@ -41,6 +41,8 @@ export interface StoredMessage {
   /** When it was sent, in Unix milliseconds. */
   readonly atMs: number
   readonly headers?: Readonly<Record<string, string>> | undefined
+  /** What outgoing interceptors have derived from the async context of its handler. */
+  readonly contextHeaders?: Readonly<Record<string, string>> | undefined
   readonly isRequest?: boolean | undefined
   /** Why it is parked. */
   readonly error?: string | undefined
@@ -73,7 +75,7 @@ export interface EntityOperator {
   export(options?: EntityScanOptions): AsyncIterable<StoredEntity>
   /**
    * Replaces the states, messages and keys of these ids, and resolves with their number once they are saved. Running
-   * entities stop first, and the messages leave last. After a failure some may be saved, and the import can be repeated.
+   * entities stop first. Messages and alarms start last. After a failure some may be saved, and the import can be repeated.
    *
    * It refuses a typed state of the wrong kind, and logs a warning for states that will be migrated. It checks a
    * whole array before it writes, and any other iterable as it goes.
@@ -126,7 +128,9 @@ export interface CheckingEntityOperator extends EntityOperator {
   readonly messages: MessageOperator
   /** Writes nothing. The findings are sorted, and may be incomplete after the first fault. */
   check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]>
-  /** Adds and sends the messages of entities that were imported without them. */
+  /** False while a member is `WITHOUT_RECEIPTS`. It is known after a `check`. */
+  readonly canPost: boolean
+  /** Stores the messages of a line. A line with an empty list sends the stored ones, and sets its alarm. */
   post(entities: readonly StoredEntity[]): Promise<void>
   /** Like `export`, but reads the snapshots, for a name that no member declares. */
   exportStored(options: EntityScanOptions): AsyncIterable<StoredEntity>
@@ -181,6 +185,7 @@ const MESSAGES = json.list(
     key: json.text,
     atMs: json.finite,
     headers: json.unchecked(),
+    contextHeaders: json.unchecked(),
     isRequest: json.optional(json.flag),
     error: json.optional(json.text),
   }),
@@ -225,6 +230,7 @@ export function checkStoredEntity(given: unknown): StoredEntity {
     if (message.name !== undefined) nameCheck(message.name, 'entity.messages.name')
     if (message.id !== undefined) entityIdCheck(message.id, 'entity.messages.id')
     encodeHeaders(message.headers)
+    encodeHeaders(message.contextHeaders)
   }
   return given as StoredEntity
 }

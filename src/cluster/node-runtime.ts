@@ -27,6 +27,7 @@ export function createRuntime(supervisor: Supervisor, parts: NodeParts, logger: 
     shutdown: supervisor.exit.sequence,
     reach: messaging,
     meter: messaging.meter,
+    interceptors: topics.interceptors,
     routing: messaging.routing,
     flow: topics.flow,
     clock,

@@ -7,6 +7,7 @@ import type { FormationFacts } from '../membership/founding/formation-facts.js'
 import type { Affiliation, ClusterState, Member, ReportedDate } from '../membership/model/model.js'
 import type { SizeThresholds } from '../membership/model/size-thresholds.js'
 import type { Payload } from '../messaging/bytes.js'
+import type { Interceptors } from '../messaging/dispatch/interceptors.js'
 import type { FlowControl } from '../messaging/flow/flow-control.js'
 import { MESSAGING_LIMITS } from '../messaging/limits.js'
 import type {
@@ -68,6 +69,7 @@ export interface ServiceRuntime {
   /** Local reachability of peers. */
   readonly reach: Reach
   readonly meter?: CallMeter
+  readonly interceptors?: Pick<Interceptors, 'isOn' | 'contextHeaders'>
   readonly flow: FlowControl
   /** The option `lendBytes`, for subscribers. */
   readonly lendsBytes?: boolean | undefined

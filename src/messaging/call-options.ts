@@ -89,12 +89,15 @@ export function copyOptions<Options extends CallOptions>(
   return copy satisfies Record<keyof CallOptions, unknown> as Options
 }
 
-/** A symbol, so that the check of the public option names does not see it. */
+/** Symbols, so that the check of the public option names does not see them. */
 export const IS_ONE_WAY = Symbol('isOneWay')
+export const FIXED_HEADERS = Symbol('fixedHeaders')
 
 export interface InternalRequestOptions extends RequestOptions {
   /** Set for calls to units. A one-way message must not be shed, because nobody would retry it. */
   readonly [IS_ONE_WAY]?: boolean | undefined
+  /** Those of `headers` that no interceptor can change. */
+  readonly [FIXED_HEADERS]?: SendOptions['headers']
 }
 
 /** Copies the options field by field, because adding a property to a spread copy is slow in V8. */
@@ -102,7 +105,7 @@ export function replaceHeaders(
   options:
     | Handled<
         InternalRequestOptions,
-        'lane' | 'timeoutMs' | 'signal' | typeof IS_ONE_WAY | 'headers' | 'parent'
+        'lane' | 'timeoutMs' | 'signal' | typeof IS_ONE_WAY | typeof FIXED_HEADERS | 'headers' | 'parent'
       >
     | undefined,
   headers: SendOptions['headers'],

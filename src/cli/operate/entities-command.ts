@@ -4,6 +4,7 @@ import { stat } from 'node:fs/promises'
 import { inspect } from 'node:util'
 import { Command } from 'commander'
 import { type ImportFinding, type StoredEntity, staleText } from '../../cluster/entity-operator.js'
+import { ImportEnd } from '../../cluster/import-end.js'
 import { STRUCTURED_CODEC } from '../../messaging/values/structured.js'
 import type { EntityRequest, EntityResult } from '../../operate/control-socket/entities.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
@@ -152,7 +153,12 @@ async function importFile({ client, name, flags, print }: Call, path: string): P
   let imported = 0
   const askAbout = (page: Pick<EntityPage, 'name' | 'entities'>, action: 'check' | 'import' | 'post') =>
     ask(client, { action, name: page.name ?? name, entities: page.entities })
-  const review = new ImportReview(path, async (page) => (await askAbout(page, 'check')).findings ?? [])
+  let canPost = true
+  const review = new ImportReview(path, async (page) => {
+    const result = await askAbout(page, 'check')
+    canPost &&= result.canPost === true
+    return result.findings ?? []
+  })
   const pages = () => readPages(path, flags.all)
   const target = flags.all ? 'the cluster' : jsonText(name)
   // A pipe can be read only once, so only a file is checked in advance.
@@ -160,21 +166,18 @@ async function importFile({ client, name, flags, print }: Call, path: string): P
   const what = isFile ? countText(await checkFile(pages(), review)) : 'the entities'
   if (flags.yes !== true && canAsk())
     await confirm(`Import ${what} into ${target}, and replace those with the same ids?`)
-  // Safety: the messages leave last, because a state that is imported later would overwrite their effects.
-  const senders: Pick<EntityPage, 'name' | 'entities'>[] = []
+  const end = new ImportEnd()
   try {
     for await (const page of pages()) {
       if (!isFile) {
         await review.check(page)
         review.flush()
       }
-      const sent = page.entities.flatMap(({ id, messages }) => (messages ? { id, messages } : []))
-      if (sent.length > 0) senders.push({ name: page.name, entities: sent })
-      const entities = page.entities.map((one) => (one.messages ? { ...one, messages: [] } : one))
+      const entities = page.entities.map((one) => end.postpone(page.name ?? name, one, canPost))
       if (entities.length > 0 || !flags.all)
         imported += (await askAbout({ ...page, entities }, 'import')).count
     }
-    for (const page of senders) await askAbout(page, 'post')
+    await end.finish((name, entities) => askAbout({ name, entities }, 'post'))
   } catch (error) {
     throw withNote(error, `The import stopped after ${countText(imported)}, and can be repeated`)
   }

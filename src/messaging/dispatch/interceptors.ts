@@ -6,8 +6,13 @@ import type { X509Certificate } from 'node:crypto'
 import { SkeinError } from '../../base/errors.js'
 import { callable } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { currentContext, inOwnContext, type SavedContext } from '../../base/platform/async-context.js'
-import { whenDone } from '../../base/platform/now-or-later.js'
+import {
+  currentContext,
+  inCleanContext,
+  inOwnContext,
+  type SavedContext,
+} from '../../base/platform/async-context.js'
+import { andThen, type NowOrLater, whenDone } from '../../base/platform/now-or-later.js'
 import { processWide } from '../../base/platform/process-wide.js'
 import { Deferred } from '../../base/time/deferred.js'
 import { isBytes, isThenable, type Payload } from '../bytes.js'
@@ -93,6 +98,32 @@ export class Interceptors {
     const result = this.run(call, asked)
     if (typeof payload !== 'string' && asked.mayRunLater(result)) kept = new Uint8Array(payload)
     return result
+  }
+
+  /**
+   * The headers that the interceptors derive from the current async context: those that differ in an empty one. The
+   * interceptors see one-way messages that do not leave.
+   */
+  contextHeaders(
+    subject: Subject,
+    peer: Sender,
+    given?: MessageHeaders,
+  ): NowOrLater<MessageHeaders | undefined> {
+    const pass = () => {
+      const call = callOf('out', 'message', subject, peer, given)
+      const last = new CallOutcome(async () => {})
+      const headers = () => call.headers
+      const ended = whenDone(() => this.run(call, last), headers, headers)
+      return last.hasRun ? call.headers : ended
+    }
+    return andThen(pass(), (own) => {
+      const all = Object.entries(own).filter(([, text]) => typeof text === 'string')
+      if (all.length === 0) return undefined
+      return andThen(inCleanContext(pass), (usual) => {
+        const derived = all.filter(([name, text]) => text !== usual[name])
+        return derived.length === 0 ? undefined : Object.fromEntries(derived)
+      })
+    })
   }
 
   /**

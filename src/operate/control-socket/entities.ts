@@ -55,6 +55,8 @@ export interface EntityResult {
   readonly names?: readonly StoredName[]
   /** With `names`: the node knows `exportAll`. */
   readonly canExportAll?: boolean
+  /** For `check`: whether the cluster knows the action `post`. */
+  readonly canPost?: boolean
   /** The result of `check`. */
   readonly findings?: readonly ImportFinding[]
   /** The result of `messages`. */
@@ -132,7 +134,11 @@ export async function executeEntityRequest(
       if (!Array.isArray(request.entities)) throw new InvalidOptionError('entities', '(not shown)', 'a list')
       if (request.action === 'import') return { count: await stored.import(request.entities) }
       if (request.action === 'check')
-        return { count: request.entities.length, findings: await stored.check(request.entities) }
+        return {
+          count: request.entities.length,
+          findings: await stored.check(request.entities),
+          canPost: stored.canPost,
+        }
       await stored.post(request.entities)
       return { count: request.entities.length }
   }

@@ -5,6 +5,7 @@ import type {
   NamingOperator,
   StoredEntity,
 } from '../../../src/cluster/entity-operator.js'
+import { ImportEnd } from '../../../src/cluster/import-end.js'
 import { seededSources } from '../../../src/cluster/lifecycle/sources.js'
 import { connectWithEnvironment } from '../../../src/node/client/connect-cluster.js'
 import * as current from '../../../src/node/index.js'
@@ -119,8 +120,9 @@ export class Site {
   /** Like `skein entities import --all`, which posts the messages last. */
   async import(backup: Backup): Promise<void> {
     const of = (name: string) => this.test.running[0]!.operator.entities(name) as CheckingEntityOperator
-    for (const { name, ...line } of backup) await of(name).import([{ ...line, messages: [] }])
-    for (const { name, id, messages } of backup) if (messages) await of(name).post([{ id, messages }])
+    const end = new ImportEnd()
+    for (const { name, ...line } of backup) await of(name).import([end.postpone(name, line, true)])
+    await end.finish((name, lines) => of(name).post(lines))
   }
 
   /** Waits until no message or receipt remains, apart from parked messages before the repair. Returns what does. */

@@ -48,7 +48,8 @@ test.each(seeds(6))('each transfer happens exactly once with seed %i', async (se
       await fresh.import(backup)
       expect(await fresh.settle()).toEqual([])
       await transfers.repeat(fresh, await fresh.books())
-      expect(transfers.audit(await fresh.books()), 'a restored backup').toEqual([])
+      const restored = await fresh.books()
+      expect([...transfers.audit(restored), ...auditOrder(restored, notes)], 'a restored backup').toEqual([])
     })
   }
   expect(transfers.auditCalls(books)).toEqual([])

@@ -2,6 +2,7 @@
 import { expect, onTestFinished, test } from 'vitest'
 import { createRandom } from '../../../src/base/time/random.js'
 import type { NamingOperator, StoredEntity } from '../../../src/cluster/entity-operator.js'
+import { ImportEnd } from '../../../src/cluster/import-end.js'
 import { type Cluster, dispatch, message, on } from '../../../src/node/index.js'
 import { type EntityResult, executeEntityRequest } from '../../../src/operate/control-socket/entities.js'
 import { OPERATOR_LIMITS } from '../../../src/services/units/operator/limits.js'
@@ -37,6 +38,7 @@ async function bank(nodes: number, shards: number, isClosed = false) {
     const wallets = node.sharded('wallets', {
       shards,
       state,
+      alarm: (wallet) => void debit({ to: 'a', cents: 5 }, wallet),
       handle: dispatch(
         on(pay, (payment, wallet) => debit(payment, wallet)),
         on(credit, (cents, wallet, { id }) => add(cents, wallet, id)),
@@ -89,10 +91,12 @@ const exportAll = (node: Cluster) => collect((node.operator as unknown as Naming
 
 /** Imports all states and then all messages, as `skein entities import --all` does. */
 async function importAll(node: Cluster, lines: readonly (StoredEntity & { name: string })[]) {
+  const end = new ImportEnd()
   for (const { name, ...line } of lines)
-    await node.operator.entities(name).import([{ ...line, messages: [] }])
-  for (const { name, ...line } of lines)
-    await executeEntityRequest(node.operator, { action: 'post', name, entities: [line] })
+    await node.operator.entities(name).import([end.postpone(name, line, true)])
+  await end.finish((name, entities) =>
+    executeEntityRequest(node.operator, { action: 'post', name, entities }),
+  )
 }
 
 function limitReadAhead(): void {
@@ -161,6 +165,20 @@ test('imported messages keep their order, wait for the last state, and take effe
   )
   await expect(importing({ id: 'a', keys: [{ key: 'k', base64: '' }] })).rejects.toThrow('as an export')
   await expect(importing({ id: '\x01e', state: 1 })).rejects.toThrow('that 0.9.0 has exported')
+})
+
+test('an overdue alarm waits for the last state of its import', async () => {
+  const { run, account, done, wallets } = await bank(1, 3)
+  async function* lines() {
+    yield { id: 'sender', state: { cents: 5, note: 'x'.repeat(OPERATOR_LIMITS.batchBytes) }, alarmAtMs: 1 }
+    yield { id: 'later', state: { cents: 0 }, alarmAtMs: 2 ** 45 }
+    await run.sleep(1000)
+    yield { id: 'a', state: { cents: 0, credits: [] } }
+  }
+  await done(wallets.import(lines()))
+  await run.advance(1000)
+  expect((await done(account('a').request(read))).credits).toEqual([5])
+  expect(await done(wallets.show('later'))).toMatchObject({ state: { cents: 0 }, alarmAtMs: 2 ** 45 })
 })
 
 test('the pages of an export continue one cut', async () => {

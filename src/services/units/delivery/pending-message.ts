@@ -61,6 +61,8 @@ export class PendingMessage implements UnitMessage, Linked<PendingMessage> {
   idempotent!: boolean
   headers: MessageHeaders | undefined
   signal: AbortSignal | undefined
+  /** Those of `headers` that no interceptor can change. */
+  fixedHeaders: MessageHeaders | undefined
   onAbort: (() => void) | undefined
   /** The receiver of the last attempt. */
   sentTo: Uid | undefined

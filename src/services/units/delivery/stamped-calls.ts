@@ -33,6 +33,8 @@ export interface StampedCall {
   readonly type: MessageType | undefined
   readonly payload: Payload
   readonly key: string | undefined
+  /** They are among the headers of each attempt, and no interceptor can change them. */
+  readonly fixedHeaders?: MessageHeaders | undefined
   /** Covers all attempts so far. */
   maybeHandled: boolean
 }
@@ -62,6 +64,7 @@ export function attempt(
       resolve(attempt(courier, call, stamper, options, isOneWay))
     }
     const message = new PendingMessage(call.to, call.type, resolve, onFailed, isOneWay)
+    message.fixedHeaders = call.fixedHeaders
     message.stamp = (keepsReceipts) => {
       const isResend = message.maybeHandled || call.maybeHandled
       if (keepsReceipts) return stamper.stamp(isResend)

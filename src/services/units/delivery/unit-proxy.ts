@@ -25,7 +25,7 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { ClusterState } from '../../../membership/model/model.js'
 import { isBytes, type Payload } from '../../../messaging/bytes.js'
-import { type InternalRequestOptions, IS_ONE_WAY } from '../../../messaging/call-options.js'
+import { FIXED_HEADERS, type InternalRequestOptions, IS_ONE_WAY } from '../../../messaging/call-options.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { lossLogger } from '../../../messaging/dead-letter-warnings.js'
 import { about, RequestDeclined } from '../../../messaging/failures.js'
@@ -260,7 +260,13 @@ export class UnitMessages {
     const stamp = message.stamp?.(keepsReceiptsIn(this.#directory.get(UNIT_PREFIX + message.unit)))
     message.sentTo = uid
     message.maybeHandled = true
-    const options = { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay }
+    const options = {
+      timeoutMs,
+      signal,
+      headers,
+      [IS_ONE_WAY]: isOneWay,
+      [FIXED_HEADERS]: message.fixedHeaders,
+    }
     const answered =
       stamp instanceof RequestDeclined
         ? Promise.reject(asReceived(stamp))

@@ -123,6 +123,7 @@ export class Attempt {
     }
     const parked = new Outgoing(head, exchange.post.recipient(head), undefined, this.#message)
     if (outbox.refusalOf(parked) !== undefined) return
+    outbox.keepContextHeaders(parked)
     outbox.store(parked)
     this.#parked = parked
     this.#putReceipt(writeReceipt('parked'))

@@ -35,6 +35,8 @@ export interface OutgoingHead {
   readonly unit: string
   readonly entity?: string | undefined
   readonly headers?: MessageHeaders | undefined
+  /** What outgoing interceptors have derived from the async context of its handler. */
+  readonly contextHeaders?: MessageHeaders | undefined
   readonly key?: string | undefined
   readonly isRequest?: boolean | undefined
   /** When it was stored, in Unix milliseconds. */
@@ -48,6 +50,7 @@ const HEAD = json.object<OutgoingHead>({
   unit: json.text,
   entity: json.optional(json.text),
   headers: json.optional(json.unchecked<MessageHeaders>()),
+  contextHeaders: json.optional(json.unchecked<MessageHeaders>()),
   key: json.optional(json.text),
   isRequest: json.optional(json.flag),
   atMs: json.finite,

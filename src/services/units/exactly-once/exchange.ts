@@ -2,17 +2,21 @@
 import type { Uid } from '../../../base/address.js'
 import { isSkeinError } from '../../../base/errors.js'
 import { inCleanContext } from '../../../base/platform/async-context.js'
+import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import type { ShellClock } from '../../../base/time/clock.js'
 import { waitAtMost } from '../../../base/time/delays.js'
 import { internal } from '../../../cluster/events/hub.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
+import type { MessageHeaders } from '../../../messaging/headers.js'
+import { outsideTurns } from '../../../messaging/turns/running-turn.js'
 import * as json from '../../../wire/json.js'
 import type { WorkPermit } from '../../coordination/permit.js'
 import type { Directory, DirectoryRecord } from '../../directory/directory.js'
 import { unitLabel } from '../delivery/call-labels.js'
 import { keepsReceiptsIn, locate, ownerOf, UNIT_PREFIX } from '../delivery/locate.js'
+import { UNIT_TOPIC } from '../delivery/protocol.js'
 import type { UnitMessages } from '../delivery/unit-proxy.js'
 import type { UnitSupervisor } from '../lifecycle/supervisor.js'
 import type { FaultTracker } from '../operator/fault-tracker.js'
@@ -23,6 +27,7 @@ import { type Addressee, pathOf } from '../unit-names.js'
 import { Cuts } from './cuts.js'
 import { FLOOR, type Floor, OUTCOMES, type Outcome } from './entries.js'
 import { ONCE_LIMITS } from './limits.js'
+import type { Outgoing } from './outbox.js'
 
 const TOPIC = 'skein:unit-exchange'
 
@@ -128,9 +133,22 @@ export class Exchange {
     if (owner !== undefined) this.#unmarked.add(owner.uid)
   }
 
-  /** Whether a handler's message to this unit is stored. */
-  stores({ unit }: Addressee): boolean {
-    return !this.isMixed && keepsReceiptsIn(this.parts.directory.get(UNIT_PREFIX + unit)) !== false
+  /** True also for a unit that has not started yet. */
+  mayKeepReceipts({ unit }: Addressee): boolean {
+    return keepsReceiptsIn(this.parts.directory.get(UNIT_PREFIX + unit)) !== false
+  }
+
+  contextHeadersOf({ to, type, head }: Outgoing): NowOrLater<MessageHeaders | undefined> {
+    const { interceptors, cluster } = this.parts.runtime
+    if (!interceptors?.isOn) return undefined
+    const owner = ownerOf(this.parts.directory.get(UNIT_PREFIX + to.unit))
+    const { uid, nodeId, address } = (owner && memberByUid(cluster.state.members, owner.uid)) ?? cluster.self
+    const subject = {
+      topic: type?.topic ?? UNIT_TOPIC,
+      unit: unitLabel(to.unit),
+      ...(to.entity && { entity: to.entity }),
+    }
+    return outsideTurns(() => interceptors.contextHeaders(subject, { uid, nodeId, address }, head.headers))
   }
 
   noteHandler({ unit }: Addressee, type: MessageType | undefined, isReadOnly: boolean): void {

@@ -5,10 +5,12 @@
 import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { inCleanContext, type SavedContext } from '../../../base/platform/async-context.js'
 import { type Linked, LinkedList } from '../../../base/platform/linked-list.js'
+import { andThen } from '../../../base/platform/now-or-later.js'
 import { backoffMs } from '../../../base/time/delays.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { about, textOf } from '../../../messaging/failures.js'
+import type { MessageHeaders } from '../../../messaging/headers.js'
 import * as json from '../../../wire/json.js'
 import type { Entry } from '../../snapshots/format/entity-table.js'
 import { exceededLimit, type HeldLoad } from '../delivery/buffer-limits.js'
@@ -28,7 +30,7 @@ import {
 } from '../delivery/stamped-calls.js'
 import { UNIT_LIMITS } from '../limits.js'
 import { OPERATOR_LIMITS } from '../operator/limits.js'
-import { pathOf, textOfAddressee, topicOf } from '../unit-names.js'
+import { type Addressee, pathOf, textOfAddressee, topicOf } from '../unit-names.js'
 import {
   entryId,
   type Floor,
@@ -70,7 +72,7 @@ export class Outgoing implements StampedCall, Linked<Outgoing> {
 
   /** The payload of a message that was loaded begins with the name of its type. */
   constructor(
-    readonly head: OutgoingHead,
+    public head: OutgoingHead,
     readonly to: Recipient,
     readonly type: MessageType | undefined,
     readonly payload: Payload,
@@ -79,6 +81,16 @@ export class Outgoing implements StampedCall, Linked<Outgoing> {
     this.error = head.error
     this.isParked = head.error !== undefined
     this.bytes = Buffer.byteLength(payload)
+  }
+
+  /** What stands in for the async context, once that is gone. */
+  get fixedHeaders(): MessageHeaders | undefined {
+    return this.context === undefined ? this.head.contextHeaders : undefined
+  }
+
+  get headers(): MessageHeaders | undefined {
+    const { head, fixedHeaders } = this
+    return fixedHeaders === undefined ? head.headers : { ...head.headers, ...fixedHeaders }
   }
 }
 
@@ -111,6 +123,9 @@ export class Outbox {
   readonly #epoch: number
   #count = 0
   #hasStoredEpoch = false
+  /** Imported messages that are held, by sender. */
+  readonly #imported = new Map<string, Outgoing[]>()
+  #importTimer: { cancel(): void } | undefined
 
   constructor(
     private readonly table: MessageTable,
@@ -141,13 +156,30 @@ export class Outbox {
   /** Puts the message into the table. It stays there until it is released. */
   store(message: Outgoing): void {
     const { table } = this
-    const { head, type, payload } = message
     if (!this.#hasStoredEpoch || table.get(entryId('epoch')) === undefined)
       table.put(entryId('epoch'), json.encode(json.count, this.#epoch))
     this.#hasStoredEpoch = true
     this.#enter(message, messageNumber(this.#epoch, this.#count++))
+    this.#write(message)
+  }
+
+  #write({ head, type, payload, number }: Outgoing): void {
     const entry = writeOutgoing(head, type === undefined ? '' : encodeType(type), payload)
-    table.put(entryId('outgoing', message.number), entry, head.sender)
+    this.table.put(entryId('outgoing', number), entry, head.sender)
+  }
+
+  /** Call it in the async context of the message's handler. If an interceptor awaits, its headers join a later write. */
+  keepContextHeaders(message: Outgoing): void {
+    void andThen(this.table.exchange.contextHeadersOf(message), (contextHeaders) => {
+      if (contextHeaders === undefined) return
+      message.head = { ...message.head, contextHeaders }
+      if (message.number !== '' && !this.table.hasEnded) this.#write(message)
+    })
+  }
+
+  /** Whether a message to this recipient is in the table, or has left it and is not sent yet. */
+  hasMessageTo(to: Addressee): boolean {
+    return this.#loads.has(pathOf(to))
   }
 
   /** Its deletion joins the next write. */
@@ -194,6 +226,22 @@ export class Outbox {
       this.#pump(channel)
     }
     channel.pause = inCleanContext(() => this.table.exchange.clock.schedule(pauseMs, resume))
+  }
+
+  /** Holds an imported message, so that none is handled before all are in their channels. An import may never end. */
+  storeImported(message: Outgoing): void {
+    const { sender } = message.head
+    this.store(message)
+    if (!this.#imported.has(sender)) this.#imported.set(sender, [])
+    this.#imported.get(sender)!.push(message)
+    const releaseAll = () => [...this.#imported.keys()].forEach((one) => void this.releaseImported(one))
+    this.#importTimer?.cancel()
+    this.#importTimer = this.table.exchange.clock.schedule(DELIVERY_LIMITS.unitTimeoutMs, releaseAll)
+  }
+
+  releaseImported(sender: string): void {
+    for (const message of this.#imported.get(sender) ?? []) this.releaseOnceSaved(message, 0)
+    this.#imported.delete(sender)
   }
 
   /** E8: resolves with undefined if the recipient's handler may write, and has not run. */
@@ -250,6 +298,7 @@ export class Outbox {
   }
 
   end(): void {
+    this.#importTimer?.cancel()
     for (const { pause } of this.#channels.values()) pause?.cancel()
   }
 
@@ -304,7 +353,7 @@ export class Outbox {
 
   async #send(message: Outgoing, channel: Channel): Promise<void> {
     const stamper = this.#stamperOf(message.head.error === undefined ? 'sent' : 'parked', message)
-    const options = { headers: message.head.headers, idempotent: true }
+    const options = { headers: message.headers, idempotent: true }
     message.stage = 'sent'
     channel.inFlight += 1
     try {
@@ -351,17 +400,20 @@ export class Outbox {
 
   /** E16: the message leaves the table before it is sent, so that no later owner sends it again. */
   async #handOver(message: Outgoing, limits?: RequestLimits): Promise<Uint8Array> {
-    const { to, type, payload, head, key } = message
+    const { to, type, payload, headers, key } = message
     const { post } = this.table.exchange
     message.stage = 'plain'
     this.remove(message)
-    if (!(await this.table.untilSaved())) {
+    this.#account(message, 1)
+    const isSaved = await this.table.untilSaved()
+    this.#account(message, -1)
+    if (!isSaved) {
       const why = `${this.table.unit.name} has stopped on this node; its next owner may send the message`
       throw Object.assign(new SkeinError('ERR_SKEIN_FENCED', why), { maybeHandled: true })
     }
     if (limits !== undefined) return post.request(to, type, payload, { ...limits, idempotencyKey: key })
     try {
-      post.send(to, type, payload, { headers: head.headers })
+      post.send(to, type, payload, { headers })
     } catch (error) {
       post.reportLoss(to, message.bytes, error)
     }

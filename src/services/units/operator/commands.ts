@@ -11,8 +11,10 @@ export interface Row {
   readonly record?: string | undefined
   /** In a `replace`: the keys of an imported entity. A deletion has none, and keeps the keys and messages. */
   readonly keys?: readonly StoredKey[] | undefined
-  /** In a `post`: the entries of its outgoing messages in Base64, in their order. */
+  /** In a `post`: the entries of its outgoing messages in Base64, in their order. A row without them sends them. */
   readonly outgoing?: readonly string[] | undefined
+  /** In a `post`: the alarm that the `replace` has left out. */
+  readonly alarmAtMs?: number | undefined
   /** The entity runs, but its current state could not be collected. */
   readonly isStale?: boolean | undefined
   /** In the reply to `check`: see `ImportFinding`. */
@@ -51,6 +53,7 @@ const ROWS = json.list(
     record: json.optional(json.text),
     keys: json.optional(STORED_KEYS),
     outgoing: json.optional(json.list(json.text)),
+    alarmAtMs: json.optional(json.count),
     isStale: json.optional(json.flag),
     fault: json.optional(json.text),
     migratesTo: json.optional(json.count),

@@ -63,10 +63,10 @@ export function lineOf(
 }
 
 function messageOf(name: string, unit: string, { head, bytes, number }: NumberedMessage): StoredMessage {
-  const { entity, headers, isRequest, atMs, error } = head
+  const { entity, headers, contextHeaders, isRequest, atMs, error } = head
   const to = entity === undefined ? head.unit : head.unit.slice(0, head.unit.lastIndexOf(SHARD_SIGN))
   const key = head.key ?? createHash('sha256').update(`${unit} ${number} ${atMs}`).digest('base64url')
-  const all = { name: to === name ? undefined : to, id: entity, headers, isRequest, error }
+  const all = { name: to === name ? undefined : to, id: entity, headers, contextHeaders, isRequest, error }
   const given = Object.entries(all).filter(([, value]) => value !== undefined)
   return { ...Object.fromEntries(given), base64: base64Of(bytes), key, atMs }
 }

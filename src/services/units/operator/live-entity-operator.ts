@@ -15,6 +15,7 @@ import {
   type StoredMessage,
   staleText,
 } from '../../../cluster/entity-operator.js'
+import { ImportEnd } from '../../../cluster/import-end.js'
 import * as json from '../../../wire/json.js'
 import { WITHOUT_RECEIPTS } from '../../../wire/previous-release.js'
 import { atOnce } from '../../snapshots/changes/slices.js'
@@ -155,19 +156,23 @@ export class LiveEntityOperator implements CheckingEntityOperator {
       )
     const isArray = Array.isArray(entities)
     if (isArray) for await (const batch of this.#batchesOf(entities)) await this.#admit(batch)
-    const senders = new Map<string, Row>()
+    const end = new ImportEnd()
     let count = 0
     for await (const batch of this.#batchesOf(entities)) {
       if (!isArray) await this.#admit(batch)
-      await this.#sendAll('replace', batch.rows.values())
-      for (const { id, outgoing } of batch.rows.values())
-        if (outgoing === undefined) senders.delete(id)
-        else senders.set(id, { id, outgoing })
+      const rows = Array.from(batch.rows.values(), (row) => {
+        const early = end.postpone(this.#name, row.line, this.canPost)
+        return early === row.line ? row : this.#rowOf(early)
+      })
+      await this.#sendAll('replace', rows)
       count += batch.count
     }
-    // Safety: a state that is imported later would overwrite the effect of a message.
-    await this.#sendAll('post', senders.values())
+    await end.finish((_, lines) => this.post(lines))
     return count
+  }
+
+  get canPost(): boolean {
+    return this.#ports.units.exchange?.isMixed === false
   }
 
   async post(entities: readonly StoredEntity[]): Promise<void> {
@@ -220,10 +225,14 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   #messagesOf(type: RowsCommand, rows: Iterable<Row>) {
     const messages: { shard: number; rows: Row[]; bytes: number }[] = []
     const lastOfShard = new Map<number, (typeof messages)[number]>()
-    for (const { id, record, keys, outgoing } of rows) {
+    for (const { id, record, keys, outgoing, alarmAtMs } of rows) {
       if (type === 'check' && record === undefined) continue
       const row =
-        type === 'post' ? { id, outgoing } : type === 'check' ? { id, record } : { id, record, keys }
+        type === 'post'
+          ? { id, outgoing, alarmAtMs }
+          : type === 'check'
+            ? { id, record }
+            : { id, record, keys }
       const [shard, bytes] = [this.#shardOf(id), sizeOf(row)]
       let message = lastOfShard.get(shard)
       if (message === undefined || message.bytes + bytes > LIMITS.messageBytes) {
@@ -288,7 +297,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     let [batch, index] = [empty(), 0]
     for await (const entity of entities) {
       const row = this.#rowOf(checkStoredEntity(entity))
-      batch.rows.set(row.id, { ...row, index: index++ })
+      batch.rows.set(row.id, { ...row, index: index++, line: entity })
       batch.count += 1
       batch.bytes += sizeOf(row)
       if (batch.bytes < LIMITS.batchBytes) continue
@@ -300,7 +309,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
 
   /** Throws `ERR_SKEIN_INVALID_OPTION`. */
   #rowOf(entity: StoredEntity): Row {
-    const [{ id, keys = [], messages = [] }, record] = [entity, recordOf(entity)]
+    const [{ id, keys = [], messages = [], alarmAtMs }, record] = [entity, recordOf(entity)]
     if (keys.length + messages.length > 0 && this.#ports.units.exchange?.isMixed)
       throw new InvalidOptionError(
         'entity',
@@ -310,7 +319,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     if (!keys.every(({ base64 }) => isKeyEntry(Buffer.from(base64, 'base64'))))
       throw new InvalidOptionError('entity', id, 'keys as an export has printed them')
     const outgoing = messages.length === 0 ? undefined : messages.map((one) => this.#entryOf(id, one))
-    return { id, record: record && base64Of(record), keys, outgoing }
+    return { id, record: record && base64Of(record), keys, outgoing, alarmAtMs }
   }
 
   #entryOf(sender: string, { name = this.#name, id: entity, base64, ...rest }: StoredMessage): string {
@@ -330,7 +339,7 @@ type RowsCommand = 'check' | 'replace' | 'post'
 
 interface Batch {
   /** By id. If an id is repeated, its last line wins. */
-  readonly rows: Map<string, Row & { readonly index: number }>
+  readonly rows: Map<string, Row & { readonly index: number; readonly line: StoredEntity }>
   count: number
   bytes: number
 }

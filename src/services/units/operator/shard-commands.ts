@@ -4,6 +4,7 @@ import * as json from '../../../wire/json.js'
 import type { MessageTable } from '../exactly-once/message-table.js'
 import type { EntityInfo } from '../sharding/entity-list.js'
 import type { StateType } from '../state/state-type.js'
+import { alarmOf, readRecord, writeRecord } from '../state/stored-record.js'
 import type { RefuseLate } from '../unit.js'
 import {
   base64Of,
@@ -39,9 +40,8 @@ export interface CommandPorts {
   /** Resolves with true if the entity had a record. */
   replace(
     id: string,
-    record: Uint8Array | undefined,
+    change: (last: Uint8Array | undefined) => Uint8Array | undefined,
     refuseLate: RefuseLate,
-    alongside: () => void,
   ): Promise<boolean>
 }
 
@@ -82,11 +82,18 @@ export class ShardCommands {
     if (command.type === 'check') return { rows: await this.#check(command.rows) }
     if (!command.rows.every(({ id }) => ports.isHere(id)))
       throw new Error('an entity is in another shard here; use the same number of shards on all members')
-    if (command.type === 'post') return post(table, command.rows)
-    const replace = (row: Row) => {
-      const record = row.record === undefined ? undefined : Buffer.from(row.record, 'base64')
-      return ports.replace(row.id, record, refuseLate, () => table && replaceOwn(table, row))
+    if (command.type === 'post') {
+      const withAlarms = command.rows.filter(({ alarmAtMs }) => alarmAtMs !== undefined)
+      await Promise.all(
+        withAlarms.map((row) => ports.replace(row.id, (last) => withAlarm(last, row), refuseLate)),
+      )
+      return post(table, command.rows)
     }
+    const recordOf = (row: Row) => {
+      if (table !== undefined) replaceOwn(table, row)
+      return row.record === undefined ? undefined : Buffer.from(row.record, 'base64')
+    }
+    const replace = (row: Row) => ports.replace(row.id, () => recordOf(row), refuseLate)
     const hadRecord = await Promise.all(command.rows.map(replace))
     return { rows: command.rows.flatMap(({ id }, at) => (hadRecord[at] ? { id } : [])) }
   }
@@ -143,6 +150,11 @@ export class ShardCommands {
     }
     return { rows }
   }
+}
+
+/** An alarm that a handler has set since the import stays. */
+function withAlarm(record: Uint8Array | undefined, { alarmAtMs }: Row): Uint8Array | undefined {
+  return record && writeRecord({ ...readRecord(record), alarmAtMs: alarmOf(record) ?? alarmAtMs })
 }
 
 function indexAfter(sorted: readonly string[], id: string): number {

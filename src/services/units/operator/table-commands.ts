@@ -26,14 +26,15 @@ export function replaceOwn(table: MessageTable, { id: entity, keys }: Row): void
     table.keys.store(entryId('key', entity, key), new Uint8Array(Buffer.from(base64, 'base64')), entity)
 }
 
-/** Stores and sends imported messages. Each has a key, so a repeated command has no second effect. */
+/** Stores or sends imported messages. Each has a key, so a repeated command has no second effect. */
 export async function post(table: MessageTable | undefined, rows: readonly Row[]): Promise<ShardReply> {
   if (table === undefined || table.unit.signal.aborted) throw new RequestDeclined()
-  for (const entry of rows.flatMap(({ outgoing = [] }) => outgoing)) {
-    const { head, bytes } = readOutgoing(Buffer.from(entry, 'base64'))
-    const message = new Outgoing(head, table.exchange.post.recipient(head), undefined, bytes)
-    table.outbox.store(message)
-    table.outbox.releaseOnceSaved(message, 0)
+  for (const { id, outgoing } of rows) {
+    if (outgoing === undefined) table.outbox.releaseImported(id)
+    for (const entry of outgoing ?? []) {
+      const { head, bytes } = readOutgoing(Buffer.from(entry, 'base64'))
+      table.outbox.storeImported(new Outgoing(head, table.exchange.post.recipient(head), undefined, bytes))
+    }
   }
   await table.saved()
   return { rows: [] }

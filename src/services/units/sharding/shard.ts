@@ -221,18 +221,16 @@ export class Entities {
   /** Stops the entity after its queued messages, and saves another record or none. True if it had one. */
   async replaceStored(
     id: string,
-    record: Uint8Array | undefined,
+    change: (last: Uint8Array | undefined) => Uint8Array | undefined,
     refuseLate?: RefuseLate,
-    alongside?: () => void,
   ): Promise<boolean> {
-    const [resident, copy] = [this.#residentOf(id), copyOf(record)]
+    const resident = this.#residentOf(id)
     const replaced = await resident.mailbox.turn(async () => {
       if (this.#context.signal.aborted) throw new RequestDeclined()
       refuseLate?.()
       await resident.instance?.stop('passivating').catch((error) => this.#ports.failed(id, error))
       const last = this.#states.of(id)
-      if (this.#gate !== undefined) this.#states.put(id, copy, true)
-      alongside?.()
+      if (this.#gate !== undefined) this.#states.put(id, copyOf(change(last)), true)
       this.#ports.faults?.recovered('load', this.#context.name, id)
       return last
     })

@@ -18,7 +18,7 @@ import type { Attempt } from '../exactly-once/attempt.js'
 import type { MessageTable } from '../exactly-once/message-table.js'
 import { isAnswer, Outgoing, type RequestLimits, type Stage } from '../exactly-once/outbox.js'
 import type { UnitAnswer } from '../unit.js'
-import { topicOf } from '../unit-names.js'
+import { type Addressee, topicOf } from '../unit-names.js'
 import type { StateRecord } from './commits.js'
 import type { Turn } from './turn.js'
 
@@ -80,6 +80,12 @@ export class TurnMessages {
     }
     this.turn.hold({ to: topicOf(to), topic: type?.topic ?? topicOf(to), bytes: message.bytes, send })
     this.#items.push(item)
+    this.table.outbox.keepContextHeaders(message)
+  }
+
+  holdsSendTo(to: Addressee): boolean {
+    const path = topicOf(to)
+    return this.#items.some(({ message }) => message.stage === 'held' && topicOf(message.to) === path)
   }
 
   /** `signal` is the one that the handler has passed. */
@@ -110,11 +116,14 @@ export class TurnMessages {
     const isBehind = earlier?.isWrite === true || turn.heldFor(path) !== undefined
     const isReadOnly = table.exchange.isReadOnly(to, type)
     item.isWrite = isBehind || message.key !== undefined || isReadOnly === false
+    const isLikelyStored = item.isWrite || !isReadOnly
+    if (isLikelyStored) table.outbox.keepContextHeaders(message)
     try {
       if (!item.isWrite) {
         item.asked = this.#ask(item, call, isReadOnly, earlier)
         const response = await item.asked
         if (response !== undefined) return response
+        if (!isLikelyStored) table.outbox.keepContextHeaders(message)
       }
       const response = await this.#afterWrite(message, call, () => table.outbox.request(message, limits()))
       if (message.stage === 'done') this.keep(item.storedAt)

@@ -161,7 +161,11 @@ export class Turn implements RunningTurn, Output {
   messagesTo(post: unknown, to: Addressee): TurnMessages | undefined {
     const { table } = this.host
     const mayStore = this.isRunning && this.#state !== undefined && !this.#isReadOnly && table?.keepsReceipts
-    if (!mayStore || post !== table.exchange.post || !table.exchange.stores(to)) return undefined
+    if (!mayStore || post !== table.exchange.post || table.exchange.isMixed) return undefined
+    // A message must not overtake those that were stored before their recipient's first start.
+    const isStored =
+      table.exchange.mayKeepReceipts(to) || table.outbox.hasMessageTo(to) || this.messages?.holdsSendTo(to)
+    if (!isStored) return undefined
     this.messages ??= new TurnMessages(this, table)
     return this.messages
   }

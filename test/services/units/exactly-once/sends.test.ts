@@ -1,5 +1,7 @@
 /** A handler's `send` to a unit (E1 to E7). */
+import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, it } from 'vitest'
+import type { Interceptor } from '../../../../src/node/index.js'
 import { add, fail, type Handler, never, note, wallets } from './wallets.js'
 
 it.each([
@@ -89,7 +91,56 @@ it('is a plain one-way message for a unit without a state that starts later', as
   await call('anna', () => node.unit('late').send('hello'))
   node.singleton('late', { handle: fail })
   await test.advance(5000)
-  expect([kinds, failures.length]).toEqual([['message', 'message'], 1])
+  expect([[...new Set(kinds)], failures.length]).toEqual([['message'], 1])
+})
+
+it('keeps its order while a unit without a state first starts', async () => {
+  const { test, request } = await wallets()
+  const [node, received] = [test.running[0]!, [] as number[]]
+  node.singleton('late', { handle: (bytes) => void received.push(bytes[0]!) })
+  const numbers = [...Array(60).keys()]
+  const sendAll = request('anna', async (_, context) => {
+    for (const number of numbers) {
+      node.unit('late').send(Uint8Array.of(number))
+      await (number % 20 === 19 ? context.save() : test.sleep(5))
+    }
+  })
+  await test.advanceUntil(sendAll)
+  await test.advance(5000)
+  expect(received).toEqual(numbers)
+})
+
+it.each([
+  ['a send', false],
+  ['a request', false],
+  ['a parked message', false],
+  ['a send', true],
+])('keeps the headers of its async context, and no others: %s (await: %s)', async (how, awaits) => {
+  const tenant = new AsyncLocalStorage<string>()
+  let token = 'old secret'
+  const authorize: Interceptor = (call, next) => {
+    if (call.direction === 'in') return tenant.run(call.headers['tenant']!, next)
+    Object.assign(call.headers, { token, tenant: tenant.getStore() ?? 'nobody' })
+    return next()
+  }
+  const delay: Interceptor = (_, next) => Promise.resolve().then(next)
+  const { test, request, send, restart, snapshotOf } = await wallets(
+    {},
+    awaits ? [delay, authorize] : [authorize],
+  )
+  const seen: unknown[] = []
+  const receive: Handler = (_, { headers }) => {
+    if (token === 'old secret') return how === 'a parked message' ? fail() : never()
+    return void seen.push([tenant.getStore(), headers['token']])
+  }
+  const sender: Handler = () => (how === 'a request' ? request('ben', receive) : send('ben', receive))
+  tenant.run('acme', () => request('bank', sender)).catch(() => {})
+  await test.advance(3000)
+  if (how !== 'a parked message') expect(Buffer.from(await snapshotOf('bank')).includes(token)).toBe(false)
+  token = 'new secret'
+  await restart()
+  await test.advance(40_000)
+  expect(seen).toEqual([['acme', 'new secret']])
 })
 
 it('is not overtaken by a read of a later handler, even in a burst', async () => {

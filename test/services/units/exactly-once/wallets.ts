@@ -3,6 +3,7 @@ import { onTestFinished } from 'vitest'
 import {
   type Cluster,
   dispatch,
+  type Interceptor,
   message,
   on,
   type Unit,
@@ -24,7 +25,10 @@ const peek = message<number, unknown>('peek')
 const read = message<void, Wallet>('read')
 
 /** `bank` is a singleton, `vault` a job with a hand-written snapshot, and `clerk` has no state. Other ids are entities. */
-export async function wallets(options: { readonly idempotencyWindowMs?: number } = {}) {
+export async function wallets(
+  options: { readonly idempotencyWindowMs?: number } = {},
+  interceptors: Interceptor[] = [],
+) {
   const handlers: Handler[] = []
   const groups = new Map<Cluster, (id: string) => Unit>()
   const deadLetters: string[] = []
@@ -35,6 +39,7 @@ export async function wallets(options: { readonly idempotencyWindowMs?: number }
   )
   const state = { cents: 100, log: [] } as Wallet
   function setup(node: Cluster) {
+    for (const one of interceptors) node.use(one)
     node.on('deadLetter', ({ reason }) => deadLetters.push(reason))
     const entities = node.sharded('wallets', { shards: 2, state, handle, ...options })
     node.singleton('bank', { state, handle, ...options })
