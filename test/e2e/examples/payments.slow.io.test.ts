@@ -80,7 +80,7 @@ test('no call with a key fails, and every wallet matches', async () => {
   for (const [nodeId, signal] of [['server-2', 'SIGKILL'], ...SERVERS.map((id) => [id, 'SIGTERM'])]) {
     await afterTransfers()
     withdraw(nodeId!)
-    await stop(nodeId!, signal as NodeJS.Signals)
+    expect(await stop(nodeId!, signal as NodeJS.Signals)).toBe(signal === 'SIGTERM' ? 0 : null)
     await start(nodeId!)
   }
   await afterTransfers()
