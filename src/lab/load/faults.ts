@@ -18,7 +18,7 @@ type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 /** As in the Lifeguard experiments: paused for 3 to 8 s, then running for 0.5 s. */
 export const FLAP = { stillMinMs: 3000, stillMaxMs: 8000, awakeMs: 500 }
 
-/** Kills or stops the victims, measures their detection, then restarts them. */
+/** Kills or stops the victims, measures their detection, then restarts them if the test needs them. */
 export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): Promise<ViewResult> {
   const { cluster } = test
   const victims = victimsOf(cluster, scenario)
@@ -36,7 +36,11 @@ export async function crash(test: LoadTest, scenario: Of<'crash' | 'silent'>): P
     await test.sleep(scenario.forMs)
     return { atMs }
   })
-  return withLaterPhases(result, [await test.restore(victims)])
+  if (!test.needsRecovery) return result
+  const recovery = await test.restore(victims)
+  return withLaterPhases({ ...result, line: { ...result.line, recoveryMs: recovery.line.lastMs } }, [
+    recovery,
+  ])
 }
 
 /** Pauses the victims. Convergence is timed from when they resume. */

@@ -36,6 +36,8 @@ export class LoadTest {
   private readonly timeWaitBefore = timeWait()
   /** The name of the current scenario. */
   scenario = 'form'
+  /** Whether a later scenario, calls or limits need the nodes that the current scenario kills. */
+  needsRecovery = true
   /** How far the current scenario has come, for `timedOut`. */
   private progress: { atMs: number; targeted: readonly LoadHost[]; result?: ViewResult } = {
     atMs: 0,

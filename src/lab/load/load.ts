@@ -44,6 +44,7 @@ export interface LoadPlan {
   readonly timeoutMs: number
   /** How long calls are measured after each scenario. */
   readonly restMs: number
+  readonly hasLimits?: boolean
 }
 
 export interface LoadListener {
@@ -111,6 +112,7 @@ export async function runLoad(plan: LoadPlan, run: LoadRun): Promise<void> {
     const hosts = await Promise.all(specs.map((spec) => cluster.addHost(spec)))
     for (const [i, { name, scenario }] of plan.scenarios.entries()) {
       test.scenario = name
+      test.needsRecovery = i < plan.scenarios.length - 1 || restMs !== undefined || plan.hasLimits === true
       const elapsed = cluster.time.stopwatch()
       listener.doing(name, () => remainingMs(expected.slice(i), elapsed(), sinceStart()))
       const isFirst = scenario.kind === 'form'

@@ -18,6 +18,8 @@ export interface LoadLine {
   readonly lastMs: number | null
   /** Only for `partition`: the time until every node saw the whole other side as unreachable. Null if one never did. */
   readonly detectedMs?: number | null
+  /** Only for `crash` and `silent`: the time from the restart of the victims until every node saw them as up. */
+  readonly recoveryMs?: number | null
   /** The number of distinct views seen on any node. */
   readonly views: number
   /** `unreachable` events about healthy members, summed over the nodes that the scenario did not pause. */

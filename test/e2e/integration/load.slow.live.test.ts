@@ -66,6 +66,7 @@ it('prints one line per scenario and writes the report and results', async () =>
     ['add:2', 14, true],
     ['leave:2', 12, true],
   ])
+  expect(run.json[1]).toMatchObject({ recoveryMs: expect.any(Number) })
   expect(readFileSync(page, 'utf8')).toContain('<h1>Load test</h1>')
   const [file = ''] = (await readdir(folder)).filter((name) => name.endsWith('.json'))
   const kept = JSON.parse(readFileSync(join(folder, file), 'utf8'))
@@ -85,6 +86,15 @@ it('prints one line per scenario and writes the report and results', async () =>
   expect(kept.results[1].timeline.bounds.detectionMs).toBeGreaterThan(0)
   expect(kept.run.machine).toContain('cores')
 }, 180_000)
+
+it.each([[[]], [['--expect', '*.falseUnreachable<1000']]])(
+  'recovers from its last crash only for a limit: %j',
+  async (flags) => {
+    const run = load('crash:2', '--json', ...flags)
+    expect(await run.ended, run.stderr.join('\n')).toBe(0)
+    expect('recoveryMs' in run.json[1]!).toBe(flags.length > 0)
+  },
+)
 
 it.skipIf(noHostNetwork() !== undefined)(
   'partitions and heals the cluster',

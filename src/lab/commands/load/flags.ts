@@ -203,7 +203,8 @@ function plansOf(flags: LoadFlags): readonly LoadPlan[] {
     lateMs,
     downing: namedDowning(flags),
   }
-  const plan = { processes, setup, timeoutMs: 1000 * timeout, restMs: 1000 * rest }
+  const hasLimits = flags.expect !== undefined || flags.limits !== undefined
+  const plan = { processes, setup, hasLimits, timeoutMs: 1000 * timeout, restMs: 1000 * rest }
   if (sweep === undefined) return [{ ...plan, nodes, scenarios: scenario }]
   const isQuiet = scenario.at(-1)?.scenario.kind === 'quiet'
   const scenarios = isQuiet ? scenario : [...scenario, ...readScenarios(QUIET).slice(1)]

@@ -65,6 +65,9 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
     ...(Number.isFinite(line.rssKiBPerNode)
       ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${line.loopLagP99Ms} ms (p99)`]
       : []),
+    ...(line.recoveryMs == null
+      ? []
+      : [`  recovery: all nodes agreed ${durationText(line.recoveryMs)} after the restart`]),
     ...trafficLines(result),
     ...(line.dilation === undefined ? [] : [`  ${bothTimesText(line)}`]),
     ...(line.busiestNode === undefined ? [] : [`  busiest node: ${nodeCpuText(line.busiestNode)}`]),
