@@ -49,7 +49,9 @@ function brokenRule(history: History, call: Call): string | undefined {
     return 'a request settles by its deadline'
   if (error === undefined) return undefined
   if (!isSkeinError(error)) return 'a call fails with an error code'
-  if (error.maybeHandled === false && handlings.length > 0)
+  // E8: a stored request is sent again if its handler's reaction is lost. `check-state.ts` checks that it is.
+  const isSentAgain = call.isOutgoing === true && handlings.every(({ atMs }) => atMs > endMs)
+  if (error.maybeHandled === false && handlings.length > 0 && !isSentAgain)
     return 'no call with maybeHandled: false was handled'
   if (kind === 'request' && error.maybeHandled === undefined) return 'a failed request has maybeHandled'
   return mayFail(history, call) ? undefined : 'a call fails only for a documented reason'

@@ -74,6 +74,9 @@ function mayLoseUnsaved(history: History, { startMs, endMs }: Observation): bool
 function checkObservations(history: History, name: string, final: number): void {
   const kept = new Set([INITIAL])
   for (let at = final; at !== INITIAL; at = history.revisions[at]!.parent) kept.add(at)
+  for (const { awaited } of Array.from(kept, (at) => history.revisions[at]!))
+    if (awaited?.error?.maybeHandled === false && awaited.handlings.length > 0)
+      history.violate('no saved state has seen a handled request as not handled', describeCall(awaited))
   const all = history.observations.filter(({ ledger }) => ledger === name)
   // An export includes the current state of a running entity, which need not be saved.
   const saved = all.filter((one) => one.by !== 'export' && (one.isSaved || !mayLoseUnsaved(history, one)))

@@ -43,6 +43,8 @@ export interface Revision {
   readonly call?: number | undefined
   /** The change is invalid, or its handler threw with `undoOnError`. */
   mustBeDiscarded?: boolean
+  /** The request that its handler has awaited. */
+  awaited?: Call | undefined
 }
 
 /** The revision of every initial state. */

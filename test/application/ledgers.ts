@@ -134,7 +134,8 @@ class Handlers {
     return this.#turn(ledger, context, () => {
       this.#noteHandling(change.id, context)
       const begin = () => (ledger.total += this.version + 1)
-      const finish = () => this.#finishWrite(change, ledger, context as ClockedEntityContext)
+      let awaited: Call | undefined
+      const finish = () => this.#finishWrite(change, ledger, context as ClockedEntityContext, awaited)
       if (change.nested === undefined) {
         // The state changes before the wait, so that a snapshot in mid-handler would store half a change.
         begin()
@@ -143,6 +144,7 @@ class Handlers {
       // With the signal, the application asks for its call to fail if it delays a handover.
       const signal = world.plan.isGraceful ? undefined : context.signal
       const nested = world.history.call('request', process, change.nested, (call) => {
+        awaited = call
         call.signal = signal
         call.isOutgoing = !world.has('manualSaves') && !world.plan.isGraceful
         // Without faults, the outer call never ends first, so its cancellation needs no excuse.
@@ -216,6 +218,7 @@ class Handlers {
     { id, alarmAfterMs, effect }: Write & { id: number },
     ledger: Ledger,
     context: ClockedEntityContext,
+    awaited: Call | undefined,
   ) {
     const { world } = this
     const parent = this.#revisionOf(ledger, context)
@@ -223,6 +226,7 @@ class Handlers {
     if (effect === 'delete') return this.#delete(parent, context)
     ledger.revision = world.history.revise(parent, id)
     const revision = world.history.revisions[ledger.revision]!
+    revision.awaited = awaited
     world.history.trace(
       `${this.process.name} writes revision ${ledger.revision} of ${context.id ?? SINGLETON} after ${parent}`,
     )
