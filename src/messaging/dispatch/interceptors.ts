@@ -101,8 +101,8 @@ export class Interceptors {
   }
 
   /**
-   * The headers that the interceptors derive from the current async context: those that differ in an empty one. The
-   * interceptors see one-way messages that do not leave.
+   * The headers that the interceptors derive from the current async context: those that differ in an empty one, unless
+   * they change with each call, as a nonce or a time does. The interceptors see one-way messages that do not leave.
    */
   contextHeaders(
     subject: Subject,
@@ -120,8 +120,11 @@ export class Interceptors {
       const all = Object.entries(own).filter(([, text]) => typeof text === 'string')
       if (all.length === 0) return undefined
       return andThen(inCleanContext(pass), (usual) => {
-        const derived = all.filter(([name, text]) => text !== usual[name])
-        return derived.length === 0 ? undefined : Object.fromEntries(derived)
+        const different = all.filter(([name, text]) => text !== usual[name])
+        return andThen(different.some(([name]) => name in usual) ? pass() : own, (again) => {
+          const derived = different.filter(([name, text]) => !(name in usual) || text === again[name])
+          return derived.length === 0 ? undefined : Object.fromEntries(derived)
+        })
       })
     })
   }

@@ -117,10 +117,14 @@ it.each([
   ['a send', true],
 ])('keeps the headers of its async context, and no others: %s (await: %s)', async (how, awaits) => {
   const tenant = new AsyncLocalStorage<string>()
-  let token = 'old secret'
+  let [token, calls] = ['old secret', 0]
   const authorize: Interceptor = (call, next) => {
     if (call.direction === 'in') return tenant.run(call.headers['tenant']!, next)
-    Object.assign(call.headers, { token, tenant: tenant.getStore() ?? 'nobody' })
+    Object.assign(call.headers, {
+      token,
+      signature: `${token} ${calls++}`,
+      tenant: tenant.getStore() ?? 'nobody',
+    })
     return next()
   }
   const delay: Interceptor = (_, next) => Promise.resolve().then(next)
