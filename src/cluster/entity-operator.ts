@@ -130,7 +130,7 @@ export interface CheckingEntityOperator extends EntityOperator {
   check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]>
   /** False while a member is `WITHOUT_RECEIPTS`. It is known after a `check`. */
   readonly canPost: boolean
-  /** Stores the messages of a line. A line with an empty list sends the stored ones, and sets its alarm. */
+  /** Stores the messages of a line. A line with an empty list sets its alarm, or else sends the stored ones. */
   post(entities: readonly StoredEntity[]): Promise<void>
   /** Like `export`, but reads the snapshots, for a name that no member declares. */
   exportStored(options: EntityScanOptions): AsyncIterable<StoredEntity>

@@ -12,6 +12,7 @@ import { testCluster } from '../../support/test-cluster.js'
 
 const pay = message<{ to: string; cents: number }, number>('pay')
 const credit = message<number, void>('credit')
+const disarm = message<number, void>('disarm')
 const read = message<void, Wallet>('read')
 type Wallet = { cents: number; credits: number[] }
 
@@ -42,6 +43,10 @@ async function bank(nodes: number, shards: number, isClosed = false) {
       handle: dispatch(
         on(pay, (payment, wallet) => debit(payment, wallet)),
         on(credit, (cents, wallet, { id }) => add(cents, wallet, id)),
+        on(disarm, (_, wallet, context) => {
+          wallet.credits.push(Number(context.getAlarm()))
+          context.setAlarm(null)
+        }),
         on(read, (_, wallet) => wallet, { readOnly: true }),
       ),
     })
@@ -179,6 +184,30 @@ test('an overdue alarm waits for the last state of its import', async () => {
   await run.advance(1000)
   expect((await done(account('a').request(read))).credits).toEqual([5])
   expect(await done(wallets.show('later'))).toMatchObject({ state: { cents: 0 }, alarmAtMs: 2 ** 45 })
+})
+
+test('an import does not set an alarm that has fired or was removed, and its messages see the alarms', async () => {
+  const { run, node, account, done, wallets } = await bank(1, 3)
+  const [end, state] = [new ImportEnd(), { cents: 5, credits: [] }]
+  const messages = [{ name: 'wallets', id: 'later', base64: btoa('\x06\0disarm0'), key: 'k', atMs: 0 }]
+  for (const [name, line] of [
+    ['till', { id: 'till', state, messages }],
+    ['wallets', { id: 'due', state, alarmAtMs: 1 }],
+    ['wallets', { id: 'later', state, alarmAtMs: 2 ** 45 }],
+    ['wallets', { id: 'called', state, alarmAtMs: 2 ** 45 }],
+  ] as const)
+    await done(node.operator.entities(name).import([end.postpone(name, line, true)]))
+  await done(account('called').request(disarm, 0))
+  // A command is repeated if its shard moves before the response.
+  await end.finish(async (name, entities) => {
+    for (const _ of [1, 2]) {
+      await done(executeEntityRequest(node.operator, { action: 'post', name, entities }))
+      await run.advance(100)
+    }
+  })
+  expect((await done(account('a').request(read))).credits).toEqual([5])
+  expect((await done(account('later').request(read))).credits).toEqual([2 ** 45])
+  for (const id of ['later', 'called']) expect(await done(wallets.show(id))).not.toHaveProperty('alarmAtMs')
 })
 
 test('the pages of an export continue one cut', async () => {

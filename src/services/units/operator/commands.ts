@@ -11,9 +11,9 @@ export interface Row {
   readonly record?: string | undefined
   /** In a `replace`: the keys of an imported entity. A deletion has none, and keeps the keys and messages. */
   readonly keys?: readonly StoredKey[] | undefined
-  /** In a `post`: the entries of its outgoing messages in Base64, in their order. A row without them sends them. */
+  /** In a `post`: the entries of its outgoing messages in Base64, in their order. A row with only an id sends them. */
   readonly outgoing?: readonly string[] | undefined
-  /** In a `post`: the alarm that the `replace` has left out. */
+  /** In a `post`: the alarm that the `replace` has postponed. */
   readonly alarmAtMs?: number | undefined
   /** The entity runs, but its current state could not be collected. */
   readonly isStale?: boolean | undefined

@@ -1,5 +1,6 @@
 /** Executes an operator's commands on the owner of a shard. */
 import type { ShellClock } from '../../../base/time/clock.js'
+import { POSTPONED_ALARM_MS } from '../../../cluster/import-end.js'
 import * as json from '../../../wire/json.js'
 import type { MessageTable } from '../exactly-once/message-table.js'
 import type { EntityInfo } from '../sharding/entity-list.js'
@@ -152,9 +153,8 @@ export class ShardCommands {
   }
 }
 
-/** An alarm that a handler has set since the import stays. */
 function withAlarm(record: Uint8Array | undefined, { alarmAtMs }: Row): Uint8Array | undefined {
-  return record && writeRecord({ ...readRecord(record), alarmAtMs: alarmOf(record) ?? alarmAtMs })
+  return alarmOf(record) === POSTPONED_ALARM_MS ? writeRecord({ ...readRecord(record!), alarmAtMs }) : record
 }
 
 function indexAfter(sorted: readonly string[], id: string): number {

@@ -29,8 +29,8 @@ export function replaceOwn(table: MessageTable, { id: entity, keys }: Row): void
 /** Stores or sends imported messages. Each has a key, so a repeated command has no second effect. */
 export async function post(table: MessageTable | undefined, rows: readonly Row[]): Promise<ShardReply> {
   if (table === undefined || table.unit.signal.aborted) throw new RequestDeclined()
-  for (const { id, outgoing } of rows) {
-    if (outgoing === undefined) table.outbox.releaseImported(id)
+  for (const { id, outgoing, alarmAtMs } of rows) {
+    if (outgoing === undefined && alarmAtMs === undefined) table.outbox.releaseImported(id)
     for (const entry of outgoing ?? []) {
       const { head, bytes } = readOutgoing(Buffer.from(entry, 'base64'))
       table.outbox.storeImported(new Outgoing(head, table.exchange.post.recipient(head), undefined, bytes))
