@@ -35,6 +35,22 @@ it('a lane that opens over a slow link is not relayed', async () => {
   expect(sumOf(test.nodes, 'lanesRelayed')).toBe(0)
 })
 
+it('a lane that has ended while its node was blocked opens again over a slow link, and is not relayed', async () => {
+  await using test = await testCluster(3, { setup })
+  const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
+  const ends = [a.self.address, b.self.address] as const
+  await test.advanceUntil(a.request(b.self, 'size', 'x'))
+  test.network.setLatency(...ends, { minMs: 400, maxMs: 400 })
+  test.network.setLatency(ends[1], ends[0], { minMs: 400, maxMs: 400 })
+  test.network.blockLoop(a.self.address)
+  await test.advance(1000)
+  test.network.reset(...ends)
+  await test.advance(8000)
+  test.network.unblockLoop(a.self.address)
+  await test.advanceUntil(a.request(b.self, 'size', 'x', PATIENT))
+  expect(a.counters()['lanesRelayed']).toBe(0)
+})
+
 it('the only relay also carries a lane that falls silent later', async () => {
   await using test = await testCluster(3, { setup })
   const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
