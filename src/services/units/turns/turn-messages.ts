@@ -5,13 +5,14 @@
  * Each such capture is a *point*. An undo returns to the last point that another unit may have acted on, or that
  * `save()` has stored (E8). The result is what a crash at that point would have left.
  */
-import { SkeinError } from '../../../base/errors.js'
+import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { currentContext } from '../../../base/platform/async-context.js'
 import { Deferred } from '../../../base/time/deferred.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { about } from '../../../messaging/failures.js'
 import { outsideTurns, type TurnRequest } from '../../../messaging/turns/running-turn.js'
+import { aborted } from '../delivery/errors.js'
 import type { Recipient } from '../delivery/pending-message.js'
 import type { ReadOptions } from '../delivery/unit.js'
 import type { Attempt } from '../exactly-once/attempt.js'
@@ -36,6 +37,8 @@ interface Item {
   droppedAt: number
   /** For a request: it may change its recipient. */
   isWrite: boolean
+  /** Its handler has stopped waiting before it was saved, so it leaves like a `send`. */
+  isLate?: boolean
   /** Settles once that is known. */
   asked?: Promise<Uint8Array | undefined>
 }
@@ -73,14 +76,18 @@ export class TurnMessages {
 
   send(to: Recipient, type: MessageType | undefined, payload: Payload, options: ReadOptions): void {
     const item = this.#itemOf(to, type, payload, options, false)
-    const { message } = item
+    this.#hold(item.message)
+    this.#items.push(item)
+    this.table.outbox.keepContextHeaders(item.message)
+  }
+
+  #hold(message: Outgoing): void {
+    const [{ type, bytes }, to] = [message, topicOf(message.to)]
     const send = () => {
       message.context = currentContext()
       this.table.outbox.release(message)
     }
-    this.turn.hold({ to: topicOf(to), topic: type?.topic ?? topicOf(to), bytes: message.bytes, send })
-    this.#items.push(item)
-    this.table.outbox.keepContextHeaders(message)
+    this.turn.hold({ to, topic: type?.topic ?? to, bytes, send })
   }
 
   holdsSendTo(to: Addressee): boolean {
@@ -98,6 +105,7 @@ export class TurnMessages {
   ): Promise<Uint8Array> {
     const { turn, table } = this
     const { clock } = table.exchange
+    if (options.signal?.aborted) throw aborted(to, false)
     const item = this.#itemOf(to, type, payload, options, true)
     const [{ message }, path] = [item, topicOf(to)]
     const deadlineMs = clock.nowMs() + options.timeoutMs
@@ -129,9 +137,27 @@ export class TurnMessages {
       if (message.stage === 'done') this.keep(item.storedAt)
       return response
     } catch (error) {
+      if (isSkeinError(error) && this.#leavesLate(item)) {
+        const text = `${error.message}. It stays stored, and leaves with the next save of its handler`
+        throw about(new SkeinError(error.code, text, { cause: error.cause }), undefined, call.topic, true)
+      }
       if (message.stage === 'held' || message.stage === 'failed') this.#onFailed(item)
       throw error
     }
+  }
+
+  /** A write that is late or has failed may still reach a disk, and the next owner would then send the request. */
+  #leavesLate(item: Item): boolean {
+    const { message, isWrite } = item
+    const isStored = isWrite && message.stage === 'held' && message.number !== ''
+    if (!isStored || !this.turn.isRunning || this.#undone !== undefined) return false
+    try {
+      this.#hold(message)
+      item.isLate = true
+    } catch {
+      // The handler holds too many messages, so the request fails after all.
+    }
+    return item.isLate === true
   }
 
   /** Resolves with undefined if the request must be stored after all. */
@@ -234,6 +260,8 @@ export class TurnMessages {
         if (storedAt > index) outbox.remove(message, message.head.sender)
         else if (message.stage === 'failed' && droppedAt > index) this.#sendAgain(message)
       this.#undone.kept?.release()
+      for (const { message, isLate } of this.#items)
+        if (isLate && message.stage === 'held' && message.number !== '') this.#sendAgain(message)
     }
     if (this.#undone.kept === undefined) this.attempt?.clear()
     else this.attempt?.begin()

@@ -2,6 +2,7 @@
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, it } from 'vitest'
+import { diskOf } from '../../../../src/node/test-cluster/test-process.js'
 import { add, fail, type Handler, never, note, wallets } from './wallets.js'
 
 type All = Awaited<ReturnType<typeof wallets>>
@@ -171,4 +172,33 @@ it('ends a cycle of separate calls within a second, and undoes the refused one',
     expect(errors).toEqual([expect.stringMatching(/in the cycle (\S+) -> \S+ -> \S+ -> \1\./)])
     expect((await all.cents(...ids)).reduce((a, b) => a + b)).toBe(300)
   }
+})
+
+it.each([
+  ['returns', [90, 110]],
+  ['awaits another', [80, 120]],
+  ['throws', [100, 100]],
+  ['crashes', [90, 110]],
+])('may be handled if it times out before its save, and its handler then %s', async (how, expected) => {
+  const all = await wallets()
+  const { test, call, restart, cents } = all
+  await call('anna', () => all.request('ben', add(0)))
+  const disk = diskOf(test.running[0]!)!
+  let failure: unknown
+  void all
+    .request('anna', async (wallet) => {
+      disk.writeDelay = () => test.sleep(500)
+      wallet.cents -= 10
+      failure = await all.request('ben', add(10), { timeoutMs: 100 }).catch((error) => error)
+      if (how === 'awaits another') await pay(all, wallet, 'ben')
+      if (how === 'throws') fail()
+      if (how === 'crashes') await never()
+    })
+    .catch(() => {})
+  await test.advance(10_000)
+  disk.writeDelay = undefined
+  if (how === 'crashes') await restart()
+  await test.advance(10_000)
+  expect(failure).toMatchObject({ code: 'ERR_SKEIN_TIMEOUT', maybeHandled: true })
+  expect(await cents('anna', 'ben')).toEqual(expected)
 })
