@@ -1,5 +1,5 @@
 /** The types of `cluster.operator.entities(name)`, and the validation of an entity to import. */
-import { integer, text } from '../base/options/checks.js'
+import { flag, integer, text } from '../base/options/checks.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { namesOf, Reader } from '../base/options/reader.js'
 import { encodeHeaders } from '../messaging/headers.js'
@@ -27,6 +27,8 @@ export interface StoredEntity {
   readonly messages?: readonly StoredMessage[] | undefined
   /** The idempotency keys of the requests that it has handled. */
   readonly keys?: readonly StoredKey[] | undefined
+  /** `show` sets it in place of `messages` and `keys`. An import of the line then leaves the stored ones alone. */
+  readonly keepsMessages?: boolean | undefined
 }
 
 export interface StoredMessage {
@@ -171,6 +173,7 @@ const FIELDS = namesOf<StoredEntity>({
   dateFields: true,
   messages: true,
   keys: true,
+  keepsMessages: true,
 })
 const count = integer(0, Number.MAX_SAFE_INTEGER)
 const nameCheck = text(255)
@@ -204,6 +207,7 @@ export function checkStoredEntity(given: unknown): StoredEntity {
   reader.required('id', entityIdCheck)
   reader.optional('version', count, undefined)
   reader.optional('alarmAtMs', count, undefined)
+  reader.optional('keepsMessages', flag, undefined)
   const { id, state, base64, deletedFields = [], declaredFields, dateFields = [] } = given as StoredEntity
   if ((state === undefined) === (base64 === undefined) && (state !== undefined || !(messages ?? keys)))
     throw new InvalidOptionError('entity', id, 'either state or base64')

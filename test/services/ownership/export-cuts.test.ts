@@ -138,7 +138,12 @@ test('an import restores parked messages and keys, also if it is repeated', asyn
   await old.run.advance(100)
   const lines = await old.done(collect(old.wallets.export()))
   expect(lines.find(({ id }) => id === 'closed')?.messages).toMatchObject([{ error: expect.any(String) }])
-  expect(await old.done(old.wallets.show('w0'))).toEqual(lines.find(({ id }) => id === 'w0'))
+  const exported = lines.find(({ id }) => id === 'w0')
+  expect(await old.done(old.wallets.show('w0'))).toEqual({
+    ...exported,
+    keys: undefined,
+    keepsMessages: true,
+  })
   const fresh = await bank(1, 3)
   for (const _ of [1, 2]) {
     await fresh.done(fresh.wallets.import(lines))
@@ -170,6 +175,27 @@ test('imported messages keep their order, wait for the last state, and take effe
   )
   await expect(importing({ id: 'a', keys: [{ key: 'k', base64: '' }] })).rejects.toThrow('as an export')
   await expect(importing({ id: '\x01e', state: 1 })).rejects.toThrow('that 0.9.0 has exported')
+})
+
+test.each([
+  ['wallets', 'w0'],
+  ['till', 'till'],
+])('the repair of %s neither repeats nor drops its pending message', async (name, id) => {
+  const { run, node, account, done } = await bank(1, 3)
+  const stored = node.operator.entities(name)
+  let isRefused = true
+  node.use((call, next) => {
+    if (isRefused && call.direction === 'in' && call.topic === 'credit') throw new Error('not now')
+    return next()
+  })
+  await done(account(id).request(pay, { to: 'w1', cents: 5 }))
+  const line = (await done(stored.show(id)))!
+  for (const _ of ['while it is pending', 'after its delivery']) {
+    await done(stored.import([line]))
+    isRefused = false
+    await run.advance(40_000)
+    expect((await done(account('w1').request(read))).credits).toEqual([5])
+  }
 })
 
 test('an overdue alarm waits for the last state of its import', async () => {

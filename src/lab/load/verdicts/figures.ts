@@ -8,7 +8,7 @@ const LINE: Readonly<Record<Exclude<keyof LoadLine, 'scenario' | 'work' | 'busie
     ...{ nodes: true, ok: true, firstMs: true, p50Ms: true, p99Ms: true, lastMs: true, views: true },
     ...{ falseUnreachable: true, flaps: true, bytesPerNodeSecond: true, cpuMsPerNodeSecond: true },
     ...{ rssKiBPerNode: true, fdsPerNode: true, timeWait: true, loopLagP99Ms: true, overloaded: true },
-    ...{ dilation: true, clusterMs: true, realMs: true, detectedMs: true },
+    ...{ dilation: true, clusterMs: true, realMs: true, detectedMs: true, recoveryMs: true },
   }
 const NESTED_COSTS = [
   'traffic.bytesPerNodeSecond',

@@ -9,7 +9,7 @@ export interface Row {
   readonly isRunning?: boolean | undefined
   /** The stored bytes in Base64. In a `replace`, undefined deletes the entity. */
   readonly record?: string | undefined
-  /** In a `replace`: the keys of an imported entity. A deletion has none, and keeps the keys and messages. */
+  /** In a `replace`: the keys of an imported entity. A row without them keeps the keys and messages. */
   readonly keys?: readonly StoredKey[] | undefined
   /** In a `post`: the entries of its outgoing messages in Base64, in their order. A row with only an id sends them. */
   readonly outgoing?: readonly string[] | undefined

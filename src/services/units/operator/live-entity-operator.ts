@@ -139,7 +139,10 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     const reply = await this.#ask(shard, { type: 'show', id })
     if (reply.rows[0]?.isStale) this.onStale(id)
     const [draft] = atOnce(draftsOf(entriesIn(reply)))
-    return draft?.record && lineOf(this.#name, this.#unitOf(shard), draft)
+    if (draft?.record === undefined) return undefined
+    // Safety: a message may be delivered before the line is imported, and would then take effect twice.
+    const { messages, keys, ...line } = lineOf(this.#name, this.#unitOf(shard), draft)!
+    return (messages ?? keys) ? { ...line, keepsMessages: true } : line
   }
 
   async delete(id: string): Promise<boolean> {
@@ -319,7 +322,8 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     if (!keys.every(({ base64 }) => isKeyEntry(Buffer.from(base64, 'base64'))))
       throw new InvalidOptionError('entity', id, 'keys as an export has printed them')
     const outgoing = messages.length === 0 ? undefined : messages.map((one) => this.#entryOf(id, one))
-    return { id, record: record && base64Of(record), keys, outgoing, alarmAtMs }
+    const isKept = entity.keepsMessages === true && record !== undefined
+    return { id, record: record && base64Of(record), keys: isKept ? undefined : keys, outgoing, alarmAtMs }
   }
 
   #entryOf(sender: string, { name = this.#name, id: entity, base64, ...rest }: StoredMessage): string {

@@ -14,7 +14,8 @@ import type { UnitSupervisor } from '../lifecycle/supervisor.js'
 interface PendingImport {
   /** Undefined keeps the state. */
   readonly record: Uint8Array | undefined
-  readonly keys: readonly StoredKey[]
+  /** Undefined keeps the keys and messages. */
+  readonly keys: readonly StoredKey[] | undefined
   readonly saved: Deferred<void>
 }
 
@@ -27,7 +28,7 @@ export class PendingImports {
   async replace(
     supervisor: UnitSupervisor,
     record: PendingImport['record'],
-    keys: PendingImport['keys'] = [],
+    keys: PendingImport['keys'],
   ): Promise<boolean> {
     const { name } = supervisor
     if (this.#pending.has(name)) return false
@@ -52,8 +53,10 @@ export class PendingImports {
     // The receipts, floors and epoch remain, because other units depend on them.
     const table = await SingleTable.load(claim.snapshot?.bytes, this.clock)
     for (const { id } of table.own)
-      if (namesIn(id, 'outgoing') || namesIn(id, 'key') || namesIn(id, 'attempts')) table.put(id, undefined)
-    for (const { key, base64 } of keys) table.put(entryId('key', unit, key), Buffer.from(base64, 'base64'))
+      if (namesIn(id, 'attempts') || (keys && (namesIn(id, 'outgoing') || namesIn(id, 'key'))))
+        table.put(id, undefined)
+    for (const { key, base64 } of keys ?? [])
+      table.put(entryId('key', unit, key), Buffer.from(base64, 'base64'))
     table.record = record ?? table.record
     // Without a record, only a table can be written.
     if (table.record === undefined && table.ownCount === 0) table.put(entryId('epoch'), Buffer.from('0'))

@@ -57,6 +57,7 @@ export class TurnMessages {
   readonly #points: (Point | undefined)[] = []
   /** The index of the last point that must stay, as far as that is certain. */
   #kept = -1
+  #sentTo: Set<string> | undefined
   #lastRequests: Map<string, Item> | undefined
   /** Resolves when the last write of the turn has succeeded or failed. */
   #settled: Deferred<void> | undefined
@@ -88,11 +89,11 @@ export class TurnMessages {
       this.table.outbox.release(message)
     }
     this.turn.hold({ to, topic: type?.topic ?? to, bytes, send })
+    this.#sentTo = (this.#sentTo ?? new Set<string>()).add(to)
   }
 
-  holdsSendTo(to: Addressee): boolean {
-    const path = topicOf(to)
-    return this.#items.some(({ message }) => message.stage === 'held' && topicOf(message.to) === path)
+  hasSentTo(to: Addressee): boolean {
+    return this.#sentTo?.has(topicOf(to)) === true
   }
 
   /** `signal` is the one that the handler has passed. */

@@ -164,7 +164,7 @@ export class Turn implements RunningTurn, Output {
     if (!mayStore || post !== table.exchange.post || table.exchange.isMixed) return undefined
     // A message must not overtake those that were stored before their recipient's first start.
     const isStored =
-      table.exchange.mayKeepReceipts(to) || table.outbox.hasMessageTo(to) || this.messages?.holdsSendTo(to)
+      table.exchange.mayKeepReceipts(to) || table.outbox.hasMessageTo(to) || this.messages?.hasSentTo(to)
     if (!isStored) return undefined
     this.messages ??= new TurnMessages(this, table)
     return this.messages
