@@ -1,7 +1,7 @@
 /** Formats an agent's output: one line per event, as text or JSON. */
 
 import type { ShellEvent } from '../cluster/events/events.js'
-import { eventJson, wallClockMs } from '../cluster/events/json.js'
+import { wallClockMs } from '../cluster/events/json.js'
 import { type EventText, eventText } from '../cluster/text/events.js'
 
 export type Line =
@@ -50,10 +50,6 @@ export { wallClockMs }
 /** Formats the time in UTC. */
 export function timeOfDay(atMs: number): string {
   return new Date(atMs).toISOString().slice(11, 23)
-}
-
-export function jsonLine(line: Line): string {
-  return eventJson(line)
 }
 
 export function humanLine(line: Line): string {

@@ -14,6 +14,7 @@ import { systemClock } from '../base/time/clock.js'
 import { dateText } from '../cluster/diagnostics/certificate-monitor.js'
 import type { Closed, DiagnosticsMessage } from '../cluster/events/events.js'
 import { EVENT_CHANNEL } from '../cluster/events/hub.js'
+import { eventJson } from '../cluster/events/json.js'
 import { RepeatSummary } from '../cluster/events/repeats.js'
 import type { Membership } from '../cluster/membership.js'
 import { type JoinOptions, joinWithDependencies } from '../node/join-cluster.js'
@@ -24,14 +25,14 @@ import {
   isSame,
 } from '../node/settings/certificate-files.js'
 import type { Cluster } from '../node/skein-node.js'
-import type { Controlled } from '../operate/control-socket/commands.js'
+import { type Controlled, failureOf } from '../operate/control-socket/commands.js'
 import { Outsider } from '../operate/control-socket/outsider.js'
 import { type ControlSocket, openControl } from '../operate/control-socket/server.js'
 import { MembersFile } from '../services/storage/members-file.js'
 import { checkServerTls, checkTls, subjectOf } from '../transport/tls-options.js'
 import type { TlsOptions } from '../transport/transport.js'
 import { serveParent } from './agent-control.js'
-import { humanLine, jsonLine, type Line } from './agent-lines.js'
+import { humanLine, type Line } from './agent-lines.js'
 import { ENDING_SIGNALS, type EndingSignal, EXIT } from './exit.js'
 import { USAGE_CODE } from './failure.js'
 import { Output } from './output.js'
@@ -92,7 +93,8 @@ export async function runAgent(options: JoinOptions, style: AgentStyle): Promise
   } catch (error) {
     flush()
     print(failureLine(error))
-    return isUsageError(error) ? EXIT.notBegun : EXIT.failed
+    // A restart cannot fix a usage error.
+    return isSkeinError(error, USAGE_CODE) ? EXIT.notBegun : EXIT.failed
   } finally {
     certificates?.stop()
     control?.socket?.close()
@@ -146,7 +148,7 @@ async function openControlSocket(
 
 /** A full disk or a closed pipe loses lines, but never stops the node. */
 function printer(style: AgentStyle): (line: Line) => void {
-  const text = (line: Line) => `${style.json ? jsonLine(line) : humanLine(line)}\n`
+  const text = (line: Line) => `${style.json ? eventJson(line) : humanLine(line)}\n`
   const sink = stdoutSink(() => output.failed())
   const output = new Output(sink, (lines) => text({ type: 'outputLost', lines }))
   return (line) => output.write(text(line))
@@ -209,14 +211,8 @@ function exitCode({ reason }: Closed): number {
   return reason === 'downed' || reason === 'quarantined' ? EXIT.removed : EXIT.failed
 }
 
-/** A restart cannot fix a usage error. */
-function isUsageError(error: unknown): boolean {
-  return isSkeinError(error) && error.code === USAGE_CODE
-}
-
 function failureLine(error: unknown): Line {
-  const message = errorText(error)
-  return { type: 'failed', code: isSkeinError(error) ? error.code : 'ERR_UNKNOWN', message }
+  return { type: 'failed', ...failureOf(error) }
 }
 
 /** The first signal calls `onFirst`. The second exits the process. */

@@ -16,7 +16,6 @@ export const EXIT = {
 } as const
 
 export type ExitName = keyof typeof EXIT
-export type ExitCode = (typeof EXIT)[ExitName]
 
 const MEANINGS: Readonly<Record<ExitName, string>> = {
   done: 'success; for an agent: it left the cluster',

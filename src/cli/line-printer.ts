@@ -3,10 +3,12 @@ import { EXIT } from './exit.js'
 import { printFailure } from './failure.js'
 import { stdoutSink } from './stdout.js'
 
+export type Print = (line: string) => void
+
 /**
  * The printer exits the process if a write fails. It does so silently for a closed pipe, as with `| head`.
  */
-export function linePrinter(): (line: string) => void {
+export function linePrinter(): Print {
   const end = ({ code = 'ERR_UNKNOWN', message }: NodeJS.ErrnoException) => {
     if (code === 'EPIPE') process.exit(EXIT.SIGPIPE)
     printFailure({ code, message: `standard output cannot be written: ${message}` })

@@ -56,12 +56,9 @@ export function aggregateDiscovery(
 
 /** A discovery with its last successful result. */
 class CachedPart {
-  readonly part: Discovery
   #last: { readonly points: readonly ContactPoint[]; readonly atMs: number } | undefined
 
-  constructor(part: Discovery) {
-    this.part = part
-  }
+  constructor(readonly part: Discovery) {}
 
   async lookup(signal: AbortSignal, keepMs: number): Promise<readonly ContactPoint[]> {
     try {

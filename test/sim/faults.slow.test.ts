@@ -19,7 +19,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
       const { sim, nodes, first, last } = formed(seed, engine, 6, 50_000)
       sim.loss('any', 'any', 0.1)
       sim.reorder('any', 'any', 0.1, 300)
-      sim.duplicate('any', 'any', 0.5)
+      sim.network.duplicate('any', 'any', 0.5)
       sim.flap(first, last, { downMs: 4000, upMs: 3000 })
       sim.runFor(8000)
       sim.reset('any', 'any')
@@ -64,7 +64,7 @@ describe.each(ENGINES)('a cluster on the %s engine', (engine) => {
 
   it('forms, and keeps one link for each pair, though every connect arrives twice and out of order', () => {
     const sim = new Simulation({ seed: 4, engine })
-    sim.duplicate('any', 'any', 1)
+    sim.network.duplicate('any', 'any', 1)
     sim.reorder('any', 'any', 0.5, 400)
     const nodes = sim.form(5)
     sim.runFor(10_000)
@@ -181,7 +181,7 @@ describe.skipIf(ENGINES.length < 2)('a cluster with half of its nodes on each en
     sim.runUntil(() => sim.agree(10), 20_000, 'ten up')
     const nodes = [...sim.nodes]
     sim.loss('any', 'any', 0.05)
-    sim.duplicate('any', 'any', 0.2)
+    sim.network.duplicate('any', 'any', 0.2)
     sim.pause(nodes[4]!)
     sim.runFor(4500)
     sim.resume(nodes[4]!)

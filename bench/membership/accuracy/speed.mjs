@@ -32,7 +32,7 @@ for (const entry of DETECTORS) {
 
 /** Prints the best round by CPU time, which other load on the machine affects least. */
 function report(name, run) {
-  const options = { warmUpBeats: 1000, crashes: 'afterBeat', blockMs: 1e6 }
+  const options = { warmUpBeats: 1000, blockMs: 1e6 }
   const quality = () => addQuality(new Quality(), beats, beats.readMs, freshMs, undefined, options)
   let [detectorUs, qualityUs] = [Infinity, Infinity]
   for (let round = 0; round < ROUNDS; round += 1) {

@@ -57,7 +57,6 @@ interface TimelineEvent {
 
 /** The node's view at the current point of the replay. */
 class Replay {
-  readonly situation: Situation
   readonly timing: StableAfterTimer
   private readonly statuses = new Map<string, MemberStatus>()
   private readonly unreachable = new Set<string>()
@@ -67,8 +66,7 @@ class Replay {
   private seenBy: readonly string[] = []
   private leader: string | undefined
 
-  constructor(situation: Situation) {
-    this.situation = situation
+  constructor(readonly situation: Situation) {
     this.timing = new StableAfterTimer(situation.strategy)
     this.leader = situation.leader
   }

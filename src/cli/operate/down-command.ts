@@ -2,17 +2,14 @@
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../membership/model/model.js'
+import type { Print } from '../line-printer.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
 import { namedMember } from './named-member.js'
-import { type OperatorFlags, operatorCommand } from './operator-command.js'
-
-interface DownFlags extends OperatorFlags {
-  readonly yes?: boolean
-}
+import { type ConfirmFlags, operatorCommand } from './operator-command.js'
 
 export function downCommand(): Command {
-  return operatorCommand<DownFlags>(
+  return operatorCommand<ConfirmFlags>(
     'down',
     'declare a member down, which permanently removes its incarnation',
     down,
@@ -21,11 +18,7 @@ export function downCommand(): Command {
     .option('--yes', 'skip the confirmation')
 }
 
-async function down(
-  name: string | undefined,
-  flags: DownFlags,
-  print: (line: string) => void,
-): Promise<void> {
+async function down(name: string | undefined, flags: ConfirmFlags, print: Print): Promise<void> {
   const client = await connectAgent(flags)
   const state = await client.state()
   const member = namedMember(state.members, name!)

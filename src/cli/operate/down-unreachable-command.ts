@@ -3,15 +3,15 @@
 import type { Command } from 'commander'
 import { nodeText } from '../../cluster/text/events.js'
 import type { Member } from '../../membership/model/model.js'
+import type { Print } from '../line-printer.js'
 import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
 import { endWait, OVERRIDE_RISK } from './found-command.js'
-import { type OperatorFlags, operatorCommand } from './operator-command.js'
+import { type ConfirmFlags, operatorCommand } from './operator-command.js'
 import { OperatorError } from './operator-error.js'
 
-interface DownUnreachableFlags extends OperatorFlags {
-  readonly yes?: boolean
+interface DownUnreachableFlags extends ConfirmFlags {
   readonly force?: boolean
 }
 
@@ -31,7 +31,7 @@ export function downUnreachableCommand(): Command {
 async function downUnreachable(
   _: string | undefined,
   flags: DownUnreachableFlags,
-  print: (line: string) => void,
+  print: Print,
 ): Promise<void> {
   const client = await connectAgent(flags)
   const { unreachable, members } = await client.state()
@@ -86,24 +86,15 @@ async function downAll(
 ): Promise<readonly Member[]> {
   const downed: Member[] = []
   for (const member of members) {
-    if (await downIfUnreachable(client, member, log)) downed.push(member)
+    try {
+      await client.request('/cluster/down', { node: member.uid, onlyUnreachable: true })
+      downed.push(member)
+    } catch (error) {
+      const { code, message } = error as OperatorError
+      if (code !== 'ERR_REACHABLE' && code !== 'ERR_SKEIN_NOT_MEMBER') throw error
+      // The member has recovered, or was already removed.
+      log(message)
+    }
   }
   return downed
-}
-
-/** Prints the reason and returns false if the member has recovered or was already removed. */
-async function downIfUnreachable(
-  client: AgentClient,
-  { uid }: Member,
-  log: (text: string) => void,
-): Promise<boolean> {
-  try {
-    await client.request('/cluster/down', { node: uid, onlyUnreachable: true })
-    return true
-  } catch (error) {
-    const { code, message } = error as OperatorError
-    if (code !== 'ERR_REACHABLE' && code !== 'ERR_SKEIN_NOT_MEMBER') throw error
-    log(message)
-    return false
-  }
 }

@@ -6,12 +6,8 @@ import { wrapText } from '../wrap-text.js'
 import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
 import { connectAgent } from './connect.js'
-import { type OperatorFlags, operatorCommand } from './operator-command.js'
+import { type ConfirmFlags, operatorCommand } from './operator-command.js'
 import { NOT_JOINED, OperatorError } from './operator-error.js'
-
-interface FoundFlags extends OperatorFlags {
-  readonly yes?: boolean
-}
 
 export const OVERRIDE_RISK =
   'State that only the missing nodes have saved is lost. If they are still running, units and locks can have two owners.'
@@ -29,14 +25,18 @@ const OVERRIDE = {
 }
 
 export function foundCommand(): Command {
-  return operatorCommand<FoundFlags>(
+  return operatorCommand<ConfirmFlags>(
     'found',
     'force a waiting node to form a cluster, or to run units and locks without a quorum (risks split brain and data loss)',
     found,
   ).option('--yes', 'skip the confirmation; required without a terminal')
 }
 
-async function found(_: string | undefined, flags: FoundFlags, print: (line: string) => void): Promise<void> {
+async function found(
+  _: string | undefined,
+  flags: ConfirmFlags,
+  print: (line: string) => void,
+): Promise<void> {
   const { result, overrides } = await endWait(await connectAgent(flags), flags)
   print(flags.json ? JSON.stringify({ founds: true, ...(overrides && { overrides }) }) : result)
 }
@@ -44,7 +44,7 @@ async function found(_: string | undefined, flags: FoundFlags, print: (line: str
 /** Prints what the node waits for, asks for confirmation, and ends the wait. */
 export async function endWait(
   client: AgentClient,
-  { yes }: FoundFlags,
+  { yes }: ConfirmFlags,
 ): Promise<{ result: string; overrides: boolean }> {
   const { why, remedy } = await waitOf(client)
   const width = process.stderr.columns || Number.POSITIVE_INFINITY

@@ -4,6 +4,7 @@ import type { Closed } from '../../cluster/events/events.js'
 import { blockersText, nodeText } from '../../cluster/text/events.js'
 import type { ClusterState, Member } from '../../membership/model/model.js'
 import { whole } from '../flag-parser.js'
+import type { Print } from '../line-printer.js'
 import type { AgentClient } from './agent-client.js'
 import { connectAgent, disconnectedError, views } from './connect.js'
 import { namedMember } from './named-member.js'
@@ -13,8 +14,6 @@ import { OperatorError } from './operator-error.js'
 interface LeaveFlags extends OperatorFlags {
   readonly timeoutMs: number
 }
-
-type Print = (line: string) => void
 
 export function leaveCommand(): Command {
   return operatorCommand<LeaveFlags>(

@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import type { Closed } from '../../cluster/events/events.js'
 import { timeOfDay, wallClockMs } from '../agent-lines.js'
+import type { Print } from '../line-printer.js'
 import { isLive, painter, wantsColours } from '../style.js'
 import { watchLive } from '../watch/live.js'
 import type { AgentClient } from './agent-client.js'
@@ -13,8 +14,6 @@ import { type OperatorFlags, operatorCommand } from './operator-command.js'
 interface MembersFlags extends OperatorFlags {
   readonly watch?: boolean
 }
-
-type Print = (line: string) => void
 
 export function membersCommand(): Command {
   return operatorCommand<MembersFlags>(

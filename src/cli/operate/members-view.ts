@@ -5,34 +5,26 @@ import type { ClusterState, Member } from '../../membership/model/model.js'
 import { type Site, siteOf } from '../../membership/model/site.js'
 
 /** One member in the output of `skein members --json`. */
-export interface MemberRow extends Site {
-  readonly nodeId: string
+export interface MemberRow
+  extends Site,
+    Pick<
+      Member,
+      'nodeId' | 'uid' | 'status' | 'reachability' | 'roles' | 'appVersion' | 'metadata' | 'upNumber'
+    > {
   readonly address: string
-  readonly uid: string
-  readonly status: Member['status']
-  readonly reachability: Member['reachability']
-  readonly roles: readonly string[]
-  readonly appVersion: string
-  readonly metadata: Member['metadata']
-  /** Order of becoming up, from 1; 0 before. */
-  readonly upNumber: number
   /** Milliseconds since 1970, by the clock of its host. */
   readonly startedAtMs: number
   readonly leader: boolean
   readonly oldest: boolean
 }
 
-export interface MembersView {
-  readonly cluster: string
+export interface MembersView
+  extends Pick<
+    ClusterState,
+    'cluster' | 'formed' | 'shutdown' | 'fenced' | 'converged' | 'blockers' | 'otherClusters'
+  > {
   /** The uid of the agent whose view this is. */
   readonly self: string
-  /** As in `ClusterState`. */
-  readonly formed: boolean
-  readonly shutdown: ClusterState['shutdown']
-  readonly fenced: boolean
-  readonly converged: boolean
-  readonly blockers: ClusterState['blockers']
-  readonly otherClusters: ClusterState['otherClusters']
   readonly members: readonly MemberRow[]
 }
 
@@ -86,8 +78,5 @@ export function attentionRank({ reachability, status, leader, oldest }: MemberRo
 /** An unreachable member still counts as the oldest. */
 function oldestOf(members: readonly Member[]): Member | undefined {
   const up = members.filter((m) => m.status === 'up')
-  return up.reduce<Member | undefined>(
-    (old, m) => (old === undefined || m.upNumber < old.upNumber ? m : old),
-    undefined,
-  )
+  return up.sort((a, b) => a.upNumber - b.upNumber)[0]
 }

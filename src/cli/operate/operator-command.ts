@@ -2,7 +2,7 @@
 import { Command, Option } from 'commander'
 import { exitHelp } from '../exit.js'
 import { secretsIn } from '../flag-parser.js'
-import { linePrinter } from '../line-printer.js'
+import { linePrinter, type Print } from '../line-printer.js'
 import type { ConnectFlags } from './connect.js'
 import { exitCodeOf } from './operator-error.js'
 
@@ -10,7 +10,12 @@ export interface OperatorFlags extends ConnectFlags {
   readonly json: boolean
 }
 
-type Run<F> = (argument: string | undefined, flags: F, print: (line: string) => void) => Promise<void>
+/** For a command that asks for confirmation. */
+export interface ConfirmFlags extends OperatorFlags {
+  readonly yes?: boolean
+}
+
+type Run<F> = (argument: string | undefined, flags: F, print: Print) => Promise<void>
 
 /** Defines a command for a local node. An error from `run` sets the exit code. */
 export function localCommand<F extends OperatorFlags>(

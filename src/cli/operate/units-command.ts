@@ -2,6 +2,7 @@
 import type { Command } from 'commander'
 import type { Ownership } from '../../cluster/diagnostics/ownership.js'
 import { ownershipNotes, shardRanges, waitersText } from '../../cluster/text/ownership.js'
+import type { Print } from '../line-printer.js'
 import { tableLines } from '../table.js'
 import { wrapText } from '../wrap-text.js'
 import { connectAgent } from './connect.js'
@@ -15,11 +16,7 @@ export function unitsCommand(): Command {
   ).argument('[prefix]', 'list only names that start with this')
 }
 
-async function units(
-  prefix: string | undefined,
-  flags: OperatorFlags,
-  print: (line: string) => void,
-): Promise<void> {
+async function units(prefix: string | undefined, flags: OperatorFlags, print: Print): Promise<void> {
   const client = await connectAgent(flags)
   const ownership = await client.units(prefix)
   print(flags.json ? JSON.stringify(ownership) : ownershipText(ownership))

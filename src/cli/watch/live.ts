@@ -204,31 +204,28 @@ const CLEAR_BELOW = '\x1b[J'
 
 /** Draws a full-screen page, and restores the terminal afterwards. */
 class LiveScreen {
-  readonly #stream: NodeJS.WriteStream
   /** Restores the terminal when the process exits, unless a signal kills it. */
-  readonly #onExit = () => this.#stream.write(LEAVE)
-  #entered = false
+  private readonly onExit = () => this.stream.write(LEAVE)
+  private entered = false
 
-  constructor(stream: NodeJS.WriteStream) {
-    this.#stream = stream
-  }
+  constructor(private readonly stream: NodeJS.WriteStream) {}
 
   /** The lines must fit the terminal. Skips the frame under backpressure. */
   draw(lines: readonly string[]): void {
-    if (this.#stream.writableNeedDrain) return
-    if (!this.#entered) {
-      this.#entered = true
-      process.on('exit', this.#onExit)
-      this.#stream.write(ENTER)
+    if (this.stream.writableNeedDrain) return
+    if (!this.entered) {
+      this.entered = true
+      process.on('exit', this.onExit)
+      this.stream.write(ENTER)
     }
     // One write, so that no half-drawn page is seen; no line feed after the last line, which would scroll.
-    this.#stream.write(HOME + lines.map((line) => line + CLEAR_LINE).join('\r\n') + CLEAR_BELOW)
+    this.stream.write(HOME + lines.map((line) => line + CLEAR_LINE).join('\r\n') + CLEAR_BELOW)
   }
 
   close(): void {
-    if (!this.#entered) return
-    this.#entered = false
-    process.off('exit', this.#onExit)
-    this.#stream.write(LEAVE)
+    if (!this.entered) return
+    this.entered = false
+    process.off('exit', this.onExit)
+    this.stream.write(LEAVE)
   }
 }

@@ -1,6 +1,7 @@
 /** `skein watch`: follows a cluster live. */
 import type { Command } from 'commander'
 import { logLine } from '../agent-lines.js'
+import type { Print } from '../line-printer.js'
 import { connectAgent, disconnectedError } from '../operate/connect.js'
 import { type EventJson, follow, GAP_TEXT } from '../operate/follow.js'
 import { type OperatorFlags, operatorCommand } from '../operate/operator-command.js'
@@ -16,11 +17,7 @@ export function watchCommand(): Command {
   )
 }
 
-async function watch(
-  _: string | undefined,
-  flags: OperatorFlags,
-  print: (line: string) => void,
-): Promise<void> {
+async function watch(_: string | undefined, flags: OperatorFlags, print: Print): Promise<void> {
   const client = await connectAgent(flags)
   if (!flags.json && isLive(process.stdout)) return watchLive(client, print)
   const line = (event: EventJson) =>

@@ -45,17 +45,14 @@ const SLACK = 0.1
 const BYSTANDER_INTERVALS = 4
 
 export class ContactPoints {
-  readonly #times: ProbeTimes
-  readonly #points = new Map<string, ContactPoint>()
-  #expectedFounder: Uid | undefined
+  private readonly points = new Map<string, ContactPoint>()
+  private expectedFounder: Uid | undefined
 
-  constructor(times: ProbeTimes) {
-    this.#times = times
-  }
+  constructor(private readonly times: ProbeTimes) {}
 
   /** In order of discovery. */
   all(): readonly ContactPoint[] {
-    return [...this.#points.values()]
+    return [...this.points.values()]
   }
 
   others(): readonly ContactPoint[] {
@@ -63,7 +60,7 @@ export class ContactPoints {
   }
 
   get(address: Address): ContactPoint | undefined {
-    return this.#points.get(formatAddress(address))
+    return this.points.get(formatAddress(address))
   }
 
   /** Applies a lookup result. Returns the dropped contact points, and whether the list has changed. */
@@ -72,16 +69,16 @@ export class ContactPoints {
     nowMs: number,
   ): { gone: readonly ContactPoint[]; hasChanged: boolean } {
     const listed = new Map(addresses.map((address) => [formatAddress(address), address]))
-    const gone = [...this.#points].filter(([key]) => !listed.has(key))
-    for (const [key] of gone) this.#points.delete(key)
-    const added = [...listed].filter(([key]) => !this.#points.has(key))
-    for (const [key, address] of added) this.#points.set(key, newPoint(address, nowMs))
+    const gone = [...this.points].filter(([key]) => !listed.has(key))
+    for (const [key] of gone) this.points.delete(key)
+    const added = [...listed].filter(([key]) => !this.points.has(key))
+    for (const [key, address] of added) this.points.set(key, newPoint(address, nowMs))
     return { gone: gone.map(([, point]) => point), hasChanged: gone.length + added.length > 0 }
   }
 
   /** The contact points to probe now. At most `dialsMax` new connections are opened at a time. */
   due(nowMs: number): readonly ContactPoint[] {
-    let dials = this.#pendingDials()
+    let dials = this.pendingDials()
     return this.all()
       .filter((point) => !point.isAsked && !point.isSelf && point.dueMs - point.slackMs <= nowMs)
       .sort((a, b) => a.dueMs - b.dueMs)
@@ -90,9 +87,9 @@ export class ContactPoints {
 
   /** When the next probe is due, not counting those that wait for a free dial slot. */
   nextDueMs(): number {
-    const canDial = this.#pendingDials() < BOOTSTRAP_LIMITS.dialsMax
+    const canDial = this.pendingDials() < BOOTSTRAP_LIMITS.dialsMax
     let firstMs = Number.POSITIVE_INFINITY
-    for (const { isAsked, isSelf, isOpen, dueMs } of this.#points.values())
+    for (const { isAsked, isSelf, isOpen, dueMs } of this.points.values())
       if (!isAsked && !isSelf && (isOpen || canDial) && dueMs < firstMs) firstMs = dueMs
     return firstMs
   }
@@ -103,8 +100,8 @@ export class ContactPoints {
   }
 
   answered(point: ContactPoint, answer: ContactAnswer, nowMs: number): void {
-    const isBystander = this.#expectedFounder !== undefined && this.#expectedFounder !== answer.uid
-    const intervals = (isBystander ? BYSTANDER_INTERVALS : 1) * (1 + JITTER * this.#times.random())
+    const isBystander = this.expectedFounder !== undefined && this.expectedFounder !== answer.uid
+    const intervals = (isBystander ? BYSTANDER_INTERVALS : 1) * (1 + JITTER * this.times.random())
     const waitMs = Math.min(this.intervalMs() * intervals, BOOTSTRAP_LIMITS.probeIntervalMaxMs)
     point.isAsked = false
     point.isOpen = waitMs <= BOOTSTRAP_LIMITS.silenceMaxMs
@@ -113,7 +110,7 @@ export class ContactPoints {
     point.fault = ''
     point.dueMs = nowMs + waitMs
     point.slackMs = point.isOpen ? waitMs * SLACK : 0
-    point.freshUntilMs = point.dueMs + this.#times.probeTimeoutMs
+    point.freshUntilMs = point.dueMs + this.times.probeTimeoutMs
   }
 
   /** Discards the previous answer, and backs off exponentially with jitter. */
@@ -127,7 +124,7 @@ export class ContactPoints {
     const intervalMs = this.intervalMs()
     const ceilingMs = Math.max(intervalMs, BOOTSTRAP_LIMITS.backoffMaxMs)
     const delayMs = backoffMs(intervalMs, ceilingMs, point.failures - 1)
-    point.dueMs = nowMs + delayMs * (0.5 + 0.5 * this.#times.random())
+    point.dueMs = nowMs + delayMs * (0.5 + 0.5 * this.times.random())
     point.slackMs = 0
   }
 
@@ -141,10 +138,9 @@ export class ContactPoints {
 
   /** Sets the other node that is expected to found the cluster. Only that one is then probed often. */
   expectFounder(founder: Uid | undefined): void {
-    if (founder === this.#expectedFounder) return
-    this.#expectedFounder = founder
-    if (founder === undefined)
-      for (const point of this.#points.values()) this.hasten(point, this.intervalMs())
+    if (founder === this.expectedFounder) return
+    this.expectedFounder = founder
+    if (founder === undefined) for (const point of this.points.values()) this.hasten(point, this.intervalMs())
   }
 
   /** The valid answers, one per node. */
@@ -172,13 +168,13 @@ export class ContactPoints {
    */
   intervalMs(): number {
     const { probesPerSecondMax: perSecond, probeIntervalMaxMs, silenceMaxMs } = BOOTSTRAP_LIMITS
-    const roundSeconds = this.#points.size / perSecond
-    const wantedMs = Math.max(this.#times.probeIntervalMs, 1000 * roundSeconds ** 2)
+    const roundSeconds = this.points.size / perSecond
+    const wantedMs = Math.max(this.times.probeIntervalMs, 1000 * roundSeconds ** 2)
     const withinIdleTimeoutMs = Math.min(wantedMs, silenceMaxMs / (1 + JITTER))
     return Math.min(probeIntervalMaxMs, Math.max(withinIdleTimeoutMs, 1000 * roundSeconds))
   }
 
-  #pendingDials(): number {
+  private pendingDials(): number {
     return this.all().filter((point) => point.isAsked && !point.isOpen).length
   }
 }

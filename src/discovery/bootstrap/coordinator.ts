@@ -16,22 +16,14 @@ import { type Asker, type ContactAnswer, incarnationsIn } from './contact.js'
 import { type ContactPoint, ContactPoints } from './contact-points.js'
 import type { BootstrapEffect, BootstrapInput } from './coordinator-io.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
+import type { ResolvedBootstrapOptions } from './options.js'
 import type { Waiting } from './waiting.js'
 
-export interface CoordinatorSettings {
-  readonly newClusterEnabled: boolean
+export interface CoordinatorSettings extends Omit<ResolvedBootstrapOptions, 'discovery' | 'allowPlainHttp'> {
   /** The nodeIds of the members of the last cluster. */
   readonly remembered?: readonly string[]
   readonly cluster: string
   readonly self: UniqueAddress
-  readonly requiredContactPoints: number
-  readonly contactAllPoints: boolean
-  readonly stableMarginMs: number
-  readonly probeIntervalMs: number
-  readonly probeTimeoutMs: number
-  readonly lookupIntervalMs: number
-  /** 0: no timeout. */
-  readonly timeoutMs: number
   readonly random: () => number
 }
 

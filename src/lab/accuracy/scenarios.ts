@@ -6,159 +6,157 @@ export interface Scenario {
   readonly title: string
   /** Describes the injected conditions. */
   readonly happens: string
-  /** What a perfect detector would report. */
-  readonly truth: string
   /** The engines that implement the scenario. */
   readonly engines: readonly EngineName[]
 }
 
-/** In display order. */
+/** In display order. The comment in each gives what a perfect detector would report. */
 export const SCENARIOS = [
   {
     id: 'S0',
     title: 'quiet network',
     happens: 'one data centre, short GC pauses, 1 packet in 500,000 lost; some peers crash',
-    truth: 'only crashed nodes have failed',
+    // Truth: only crashed nodes have failed.
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S1',
     title: 'starved host trace',
     happens: 'recorded loopback heartbeats from CPU-starved processes, with pauses of up to 8 s',
-    truth: 'all alive',
+    // Truth: all alive.
     engines: ['A'],
   },
   {
     id: 'S2',
     title: 'wide area',
     happens: 'drifting intercontinental delay, with loss bursts of up to two minutes',
-    truth: 'only crashed nodes have failed',
+    // Truth: only crashed nodes have failed.
     engines: ['A', 'B'],
   },
   {
     id: 'S3',
     title: 'random loss',
     happens: '1 to 30% packet loss, over datagrams and over TCP',
-    truth: 'all alive',
+    // Truth: all alive.
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S4',
     title: 'route changes',
     happens: 'the round-trip time doubles and recovers, or a new route adds 40 ms',
-    truth: 'all alive',
+    // Truth: all alive.
     engines: ['A'],
   },
   {
     id: 'S5a',
     title: 'event loop stalls',
     happens: "the sender's event loop blocks every 10 min (median 0.4 s); its native thread runs",
-    truth: 'all alive',
+    // Truth: all alive.
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S5b',
     title: 'sender pauses',
     happens: 'the whole sender process pauses, including its native thread',
-    truth: 'all alive',
+    // Truth: all alive.
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S6',
     title: 'observer pauses',
     happens: 'the observer pauses for up to 10 s, then reads the queued heartbeats',
-    truth: 'all alive; the fault is in the observer',
+    // Truth: all alive; the fault is in the observer.
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S7',
     title: 'CPU starvation',
     happens: 'some of 128 nodes alternate between blocked and running, including native threads',
-    truth: 'all alive',
+    // Truth: all alive.
     engines: ['B'],
   },
   {
     id: 'S8',
     title: 'overloaded host',
     happens: 'all nodes of one host pause at the same time',
-    truth: 'all alive',
+    // Truth: all alive.
     engines: ['A', 'B', 'C'],
   },
   {
     id: 'S9',
     title: 'one bad link',
     happens: 'the link between two nodes fails in one or both directions; other links work',
-    truth: 'both alive; the link is bad',
+    // Truth: both alive; the link is bad.
     engines: ['B'],
   },
   {
     id: 'S10',
     title: 'flapping links',
     happens: 'one node of 50 loses and regains inbound traffic every 20 s, 5 s, 2 s or 0.2 s',
-    truth: 'one stable decision about the node',
+    // Truth: one stable decision about the node.
     engines: ['B'],
   },
   {
     id: 'S11',
     title: 'lossy nodes',
     happens: '1% of the nodes lose 80% of their outbound or inbound packets',
-    truth: 'the lossy nodes are removed',
+    // Truth: the lossy nodes are removed.
     engines: ['B'],
   },
   {
     id: 'S12',
     title: 'crash types',
     happens: 'a node is killed, stopped or partitioned, with or without its connections closing',
-    truth: 'dead',
+    // Truth: dead.
     engines: ['B', 'C'],
   },
   {
     id: 'S13',
     title: 'clock jumps',
     happens: 'wall clocks jump by an hour, clocks drift, machines suspend and resume',
-    truth: 'all alive',
+    // Truth: all alive.
     engines: ['A', 'B'],
   },
   {
     id: 'S14',
     title: 'rack failure',
     happens: 'one node in 25 fails within 0.2 s',
-    truth: 'the failed nodes are removed in one view change',
+    // Truth: the failed nodes are removed in one view change.
     engines: ['B'],
   },
   {
     id: 'S15',
     title: 'rolling restart',
     happens: 'nodes restart one by one at the same address, some before they are suspected',
-    truth: 'old incarnations dead, all others alive',
+    // Truth: old incarnations dead, all others alive.
     engines: ['B'],
   },
   {
     id: 'S16',
     title: 'batch deployment',
     happens: '10% of the nodes restart together every 20 s',
-    truth: 'old incarnations dead, all others alive',
+    // Truth: old incarnations dead, all others alive.
     engines: ['B'],
   },
   {
     id: 'S17',
     title: 'peer stops reading',
     happens: 'the connection stays open, but the peer reads nothing and its buffers fill',
-    truth: 'the peer has failed',
+    // Truth: the peer has failed.
     engines: ['B', 'C'],
   },
   {
     id: 'S18',
     title: 'hung application',
     happens: 'the event loop blocks permanently while the native thread keeps running',
-    truth: 'first stalled, then unreachable',
+    // Truth: first stalled, then unreachable.
     engines: ['B', 'C'],
   },
   {
     id: 'S19',
     title: 'systems as shipped',
     happens: 'five systems run with their defaults and at equal detection time; one node fails in each run',
-    truth: 'only that node has failed',
+    // Truth: only that node has failed.
     engines: ['B'],
   },
 ] as const satisfies readonly Scenario[]

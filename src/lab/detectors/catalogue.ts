@@ -45,14 +45,14 @@ export interface DetectorEntry {
   thresholds(intervalMs: number): readonly number[]
   /** Other settings to test, each with its default value first. */
   readonly settings?: Readonly<Record<string, readonly number[]>>
-  /** The level at which the detector suspects. Equals the threshold unless that measures something else. */
-  suspicionLevel(threshold: number): number
   create(settings: DetectorSettings): FailureDetector
 }
 
 const WINDOW_SIZE = 1000
 /** Detection times of a sweep, in intervals. */
 const INTERVALS = [1.05, 1.1, 1.2, 1.3, 1.5, 1.75, 2, 2.5, 3, 3.5, 4, 5, 6, 7, 8, 10]
+/** The same times, for thresholds that count from the expected arrival. */
+const MARGINS = INTERVALS.map((intervals) => intervals - 1)
 /** For detectors whose detection time depends on the link more than on the threshold. */
 const PHIS = [0.5, 1, 2, 3, 4, 6, 8, 10, 12, 16, 32, 64, 100, 200, 300, 1000]
 const PHI_DEFAULT = 8
@@ -61,12 +61,20 @@ const MIN_STD_DEVIATION_MS = 100
 /** The histogram detector uses the p99 of the observed intervals. */
 const SHARE_THRESHOLD = 0.99
 
-const sameAsThreshold = (threshold: number): number => threshold
-
 /** Sorts the thresholds, rounds them for display and adds the default. */
 function sweep(defaultThreshold: number, thresholds: readonly number[]): readonly number[] {
   const rounded = thresholds.map((threshold) => Number(threshold.toPrecision(4)))
   return [...new Set([...rounded, defaultThreshold])].sort((a, b) => a - b)
+}
+
+/** A threshold that is a time. `intervals` are the values to test, in heartbeat intervals. */
+function inMilliseconds(defaultThreshold: (intervalMs: number) => number, intervals: readonly number[]) {
+  const thresholds = (intervalMs: number) =>
+    sweep(
+      defaultThreshold(intervalMs),
+      intervals.map((count) => count * intervalMs),
+    )
+  return { unit: 'ms', defaultThreshold, thresholds }
 }
 
 const FIXED: DetectorEntry = {
@@ -74,28 +82,14 @@ const FIXED: DetectorEntry = {
   title: 'Fixed deadline',
   source: 'common practice; default as in JGroups FD_ALL3',
   knob: 'timeout',
-  unit: 'ms',
-  defaultThreshold: (intervalMs) => 5 * intervalMs,
-  thresholds: (intervalMs) =>
-    sweep(
-      5 * intervalMs,
-      INTERVALS.map((intervals) => intervals * intervalMs),
-    ),
-  suspicionLevel: sameAsThreshold,
+  ...inMilliseconds((intervalMs) => 5 * intervalMs, INTERVALS),
   create: ({ threshold }) => new FixedDetector({ timeoutMs: threshold }),
 }
 
 /** The literature gives no default margin. One interval tolerates one lost heartbeat. */
 const MARGIN = {
   knob: 'margin after the expected arrival',
-  unit: 'ms',
-  defaultThreshold: (intervalMs: number) => intervalMs,
-  thresholds: (intervalMs: number) =>
-    sweep(
-      intervalMs,
-      INTERVALS.map((intervals) => (intervals - 1) * intervalMs),
-    ),
-  suspicionLevel: sameAsThreshold,
+  ...inMilliseconds((intervalMs) => intervalMs, MARGINS),
 }
 
 const CHEN: DetectorEntry = {
@@ -124,7 +118,6 @@ const BERTIER: DetectorEntry = {
   unit: '',
   defaultThreshold: () => 4,
   thresholds: () => [2, 4, 8],
-  suspicionLevel: sameAsThreshold,
   create: ({ intervalMs, threshold, windowSize = WINDOW_SIZE }) =>
     new BertierDetector({ intervalMs, phi: threshold, windowSize }),
 }
@@ -134,14 +127,7 @@ const SELF_TUNING: DetectorEntry = {
   title: 'Self-tuning (SFD)',
   source: 'Xiong et al. 2012',
   knob: 'target detection time',
-  unit: 'ms',
-  defaultThreshold: (intervalMs) => 3 * intervalMs,
-  thresholds: (intervalMs) =>
-    sweep(
-      3 * intervalMs,
-      INTERVALS.map((intervals) => intervals * intervalMs),
-    ),
-  suspicionLevel: () => 1,
+  ...inMilliseconds((intervalMs) => 3 * intervalMs, INTERVALS),
   create: ({ intervalMs, threshold, windowSize = WINDOW_SIZE }) =>
     new SelfTuningDetector({ intervalMs, detectWithinMs: threshold, windowSize }),
 }
@@ -152,7 +138,6 @@ const PHI = {
   unit: '',
   defaultThreshold: () => PHI_DEFAULT,
   thresholds: () => sweep(PHI_DEFAULT, PHIS),
-  suspicionLevel: sameAsThreshold,
 }
 
 const PHI_NORMAL: DetectorEntry = {
@@ -172,22 +157,11 @@ const PHI_NORMAL: DetectorEntry = {
 /**
  * Keeps phi at 8 and varies the pause, as Akka's manual advises. Phi alone hardly changes the detection time.
  */
-function acceptablePause(defaultThreshold: (intervalMs: number) => number) {
-  return {
-    knob: 'acceptable pause, at phi 8',
-    unit: 'ms',
-    defaultThreshold,
-    thresholds: (intervalMs: number) =>
-      sweep(
-        defaultThreshold(intervalMs),
-        INTERVALS.map((intervals) => (intervals - 1) * intervalMs),
-      ),
-    suspicionLevel: () => PHI_DEFAULT,
-  }
-}
+const PAUSE_KNOB = 'acceptable pause, at phi 8'
 
 const PHI_AKKA: DetectorEntry = {
-  ...acceptablePause(() => 3000),
+  knob: PAUSE_KNOB,
+  ...inMilliseconds(() => 3000, MARGINS),
   name: 'phi-akka',
   title: 'Phi as in Akka',
   source: 'Akka and Pekko, after Hayashibara et al. 2004',
@@ -211,7 +185,8 @@ const PHI_AKKA: DetectorEntry = {
 
 /** Uses the defaults of live nodes; a test checks that they match. */
 const SKEIN: DetectorEntry = {
-  ...acceptablePause((intervalMs) => Math.max(300, 2 * intervalMs)),
+  knob: PAUSE_KNOB,
+  ...inMilliseconds((intervalMs) => Math.max(300, 2 * intervalMs), MARGINS),
   name: 'skein',
   title: 'Phi on send intervals (skein)',
   source: 'this project',
@@ -263,7 +238,6 @@ const HISTOGRAM: DetectorEntry = {
   unit: '',
   defaultThreshold: () => 1.11,
   thresholds: () => sweep(1.11, INTERVALS),
-  suspicionLevel: () => SHARE_THRESHOLD,
   create: ({ intervalMs, threshold, windowSize = WINDOW_SIZE }) =>
     new HistogramDetector({
       stretch: threshold,
@@ -281,7 +255,6 @@ const KAPPA: DetectorEntry = {
   unit: 'beats',
   defaultThreshold: () => 2.5,
   thresholds: () => [0.9, 0.99, 0.999, 1.5, 1.9, 1.99, 2.5, 2.9, 3.5, 4.5, 5.5, 6.5, 7.5, 8.5, 9.5],
-  suspicionLevel: sameAsThreshold,
   create: ({ intervalMs, threshold, windowSize = WINDOW_SIZE, learnOutages = false }) =>
     new KappaDetector({
       missingThreshold: threshold,

@@ -25,7 +25,7 @@ export class ChenDetector extends FreshnessDetector {
   private readonly expected: ExpectedArrival
   private expectedMs = 0
 
-  constructor(private readonly options: ChenOptions) {
+  constructor(protected readonly options: ChenOptions) {
     super()
     this.expected = new ExpectedArrival(options.intervalMs, options.windowSize)
   }
@@ -34,11 +34,16 @@ export class ChenDetector extends FreshnessDetector {
   heartbeat(arrivedMs: number, sequence: number, _sentMs: number, learn = true): void {
     if (learn || !this.hasBeat) this.expected.learn(arrivedMs, sequence)
     this.lastBeatMs = arrivedMs
-    this.expectedMs = this.expected.of(sequence + 1)
+    this.expectedMs = this.expectedAfter(arrivedMs, sequence)
     this.freshUntilMs = this.expectedMs + this.options.marginMs
   }
 
   level(nowMs: number): number {
     return this.hasBeat ? Math.max(0, nowMs - this.expectedMs) : 0
+  }
+
+  /** When the heartbeat after this one is expected. */
+  protected expectedAfter(_arrivedMs: number, sequence: number): number {
+    return this.expected.of(sequence + 1)
   }
 }

@@ -2,16 +2,11 @@
 import { INTERVAL_MS_MIN, IntervalDetector } from '../../transport/detectors/interval-detector.js'
 import { logOdds, logOddsInverse } from '../../transport/detectors/logistic-normal.js'
 import { SampleWindow } from '../../transport/detectors/sample-window.js'
+import type { PhiNormalOptions } from './phi-normal.js'
 
-export interface KappaOptions {
+export interface KappaOptions extends Omit<PhiNormalOptions, 'phiThreshold'> {
   /** Tolerated number of missing heartbeats; above 0. At 2.9, the third must be clearly overdue. */
   readonly missingThreshold: number
-  /** Heartbeat interval assumed before there are samples, in milliseconds. */
-  readonly expectedIntervalMs: number
-  /** Inter-arrival samples kept; 1000 in the literature. */
-  readonly windowSize: number
-  /** Whether the interval that ended a suspicion is learned; default: false. */
-  readonly learnOutages?: boolean
 }
 
 const DEVIATION_MS_MIN = 0.1

@@ -1,17 +1,7 @@
 /** A phi accrual detector that assumes Weibull-distributed intervals. */
 import { INTERVAL_MS_MIN, IntervalDetector } from '../../transport/detectors/interval-detector.js'
 import { SampleWindow } from '../../transport/detectors/sample-window.js'
-
-export interface WeibullOptions {
-  /** Suspicion threshold on the scale of phi; above 0. */
-  readonly phiThreshold: number
-  /** Heartbeat interval assumed before there are samples, in milliseconds. */
-  readonly expectedIntervalMs: number
-  /** Inter-arrival samples kept; 1000 in the literature. */
-  readonly windowSize: number
-  /** Whether the interval that ended a suspicion is learned; default: false. */
-  readonly learnOutages?: boolean
-}
+import type { PhiNormalOptions } from './phi-normal.js'
 
 const DEVIATION_MS_MIN = 0.1
 
@@ -26,7 +16,7 @@ export class WeibullDetector extends IntervalDetector {
   /** 1 / shape. */
   private reciprocalShape = 0
 
-  constructor(private readonly options: WeibullOptions) {
+  constructor(private readonly options: PhiNormalOptions) {
     super(options.learnOutages ?? false)
     this.intervals = new SampleWindow(options.windowSize)
     this.intervals.addExpected(options.expectedIntervalMs)

@@ -66,9 +66,7 @@ export interface Observed {
   readonly disagreedMs: number
   /** Repeated `unreachable` events about a member that had recovered, summed over all nodes. */
   readonly flaps: number
-  /** `unreachable` events about healthy members, summed over all nodes. */
-  readonly falseUnreachable: number
-  /** The first `FALSE_REPORTS_MAX` of these events. */
+  /** The first `FALSE_REPORTS_MAX` `unreachable` events about healthy members. */
   readonly falseReports: readonly FalseReport[]
   readonly suspicions: readonly Suspicion[]
   /** Digests of all views that any node had, at most `VIEWS_MAX`. */
@@ -130,7 +128,6 @@ export class Observer {
   private agreeing = 0
   private disagreedMs = 0
   private flaps = 0
-  private falseUnreachable = 0
   private falseReports: FalseReport[] = []
   private readonly suspicions = new Map<Uid, Suspicion>()
   private detected: { nodeIds: Set<string>; firstMs: number; lastMs: number } | undefined
@@ -145,7 +142,6 @@ export class Observer {
     this.agreeing = 0
     this.disagreedMs = 0
     this.flaps = 0
-    this.falseUnreachable = 0
     this.views.clear()
     this.falseReports = []
     this.suspicions.clear()
@@ -270,7 +266,6 @@ export class Observer {
       disagreeing: this.nodes.size - agreedMs.length,
       disagreedMs,
       flaps: this.flaps,
-      falseUnreachable: this.falseUnreachable,
       falseReports: this.falseReports,
       suspicions: [...this.suspicions.values()],
       views: [...this.views],
@@ -289,7 +284,6 @@ export class Observer {
       this.detected.lastMs = atMs
       return
     }
-    this.falseUnreachable += 1
     const suspicion = this.suspicions.get(uid) ?? { uid, nodeId, firstMs: atMs, reports: 0 }
     this.suspicions.set(uid, suspicion)
     suspicion.reports += 1

@@ -3,7 +3,7 @@
  * Within a process, the live node's `NodeLifecycle` decides what is remembered and whether the node rejoins.
  */
 
-import { type Address, makeUid, sameAddress, startOf, type Uid } from '../../base/address.js'
+import { type Address, makeUid, startOf, type Uid } from '../../base/address.js'
 import { createRandom, type Random, randomInteger } from '../../base/time/random.js'
 import type { StoredMember } from '../../cluster/founding/last-members.js'
 import { NodeLifecycle } from '../../cluster/lifecycle/node-lifecycle.js'
@@ -95,10 +95,7 @@ export class SimulatedFleet {
   mayFound(node: SimNode): boolean {
     const host = this.hostOf(node)
     if (host === undefined) return false
-    return (
-      host.stored.some(({ nodeId }) => nodeId !== '') ||
-      this.sim.seeds.some((seed) => sameAddress(seed, node.address))
-    )
+    return host.stored.some(({ nodeId }) => nodeId !== '') || this.sim.isSeed(node)
   }
 
   /** The newest incarnation of each of these. */

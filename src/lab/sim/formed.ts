@@ -29,16 +29,14 @@ const SESSION = 0
 const EMPTY_DELTA: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
 
 export class ScriptedFormation {
-  private nowMs: number
   /** The members that each node asked to monitor. */
   private readonly watches = new Map<Uid, Map<Uid, Address>>()
 
   /** Needs at least two actors. The first has the lowest address and is the first seed. */
   constructor(
     private readonly actors: readonly Actor[],
-    nowMs: number,
+    private nowMs: number,
   ) {
-    this.nowMs = nowMs
     const [founder, ...others] = actors as [Actor, ...Actor[]]
     this.handle(founder, { type: 'join' }, ...others.map(({ self }) => linkUp(self)))
     for (const { self } of others) this.deliver(self, founder, { type: 'initJoinNack', reason: 'notJoined' })

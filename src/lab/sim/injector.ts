@@ -3,7 +3,6 @@
  * kinds. The injector also records why a fault did less than the plan says, for `skipped`.
  */
 
-import { sameAddress } from '../../base/address.js'
 import type { ClusterEvent } from '../../membership/model/model.js'
 import { processFaultWarning } from './fault-warnings.js'
 import { type Ending, SimulatedFleet } from './fleet.js'
@@ -373,12 +372,11 @@ class Deploy {
     if (node.ended === undefined) this.kill(node)
     fleet.returning.add(node)
     sim.clock.schedule(fault.forMs, () => {
-      const isSeed = sim.seeds.some((seed) => sameAddress(seed, node.address))
       // A process whose membership has ended still has its sockets, so it is killed before its successor
       // starts.
       if (fleet.newest([number]).includes(node)) this.kill(node)
       fleet.returning.delete(node)
-      fleet.startAgain(node, fault.kind === 'deployElsewhere' && !isSeed, node.hasLostDisk)
+      fleet.startAgain(node, fault.kind === 'deployElsewhere' && !sim.isSeed(node), node.hasLostDisk)
       const isUp = () => fleet.newest([number]).every(({ state }) => state.self.status === 'up')
       this.pollUntil(isUp, READY_MS, () => this.restartNext())
     })

@@ -29,20 +29,23 @@ export class KnownAddresses implements Rule {
 
   /** Splits the nodes into groups that can find each other, directly or through other nodes. */
   groupsOf(nodes: readonly SimNode[]): readonly (readonly SimNode[])[] {
-    const groups: SimNode[][] = []
-    for (const node of nodes) {
-      const found = groups.filter((group) => group.some((other) => this.eitherKnowsOther(node, other)))
-      const rest = groups.filter((group) => !found.includes(group))
-      groups.splice(0, groups.length, ...rest, [...found.flat(), node])
-    }
-    return groups
-  }
-
-  private eitherKnowsOther(a: SimNode, b: SimNode): boolean {
-    return this.knows(a, b) || this.knows(b, a)
+    return connectedGroups(nodes, (a, b) => this.knows(a, b))
   }
 
   private knows(a: SimNode, { address }: SimNode): boolean {
     return this.known.get(a)?.has(formatAddress(address)) ?? false
   }
+}
+
+/** Two nodes are in one group if either knows the other, directly or through other nodes. */
+export function connectedGroups(
+  nodes: readonly SimNode[],
+  knows: (a: SimNode, b: SimNode) => boolean,
+): SimNode[][] {
+  let groups: SimNode[][] = []
+  for (const node of nodes) {
+    const found = groups.filter((group) => group.some((other) => knows(node, other) || knows(other, node)))
+    groups = [...groups.filter((group) => !found.includes(group)), [...found.flat(), node]]
+  }
+  return groups
 }

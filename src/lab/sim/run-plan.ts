@@ -41,7 +41,6 @@ export interface RunResult {
   /** The number of nodes, and of clusters, at the end of the run. */
   readonly survivors: number
   readonly clusters: number
-  readonly partitionsChecked: number
   /** Time with more than one cluster, sampled every second. */
   readonly twoClustersMs: number
   /** Time during which a rule relied on an exemption, by reason. */
@@ -67,13 +66,8 @@ export function restWithinMs({ stableAfterMs }: PlanSettings): number {
 
 export async function runPlan(plan: Plan): Promise<RunResult> {
   const run = new Run(plan)
-  let violation: Violation | undefined
-  try {
-    await run.go()
-  } catch (error) {
-    violation = violationOf(error)
-  }
-  const { sim, guarantee, oneCluster, units } = run
+  const violation = await run.go().then(() => undefined, violationOf)
+  const { sim, oneCluster, units } = run
   return {
     plan,
     violation,
@@ -83,8 +77,7 @@ export async function runPlan(plan: Plan): Promise<RunResult> {
     skippedFaults: run.injector.skipped,
     virtualMs: sim.nowMs,
     survivors: sim.running.length,
-    clusters: run.views().size,
-    partitionsChecked: guarantee.checked,
+    clusters: new Set(sim.running.filter(hasJoined).map(({ state }) => uidsText(state.members))).size,
     twoClustersMs: oneCluster.twoClustersMs,
     excuses: oneCluster.exemptions.usedMs,
     excusedMs: oneCluster.excusedMs,
@@ -95,7 +88,6 @@ export async function runPlan(plan: Plan): Promise<RunResult> {
 
 export class Run {
   readonly sim: Simulation
-  readonly guarantee: OneSideGoesOn
   readonly oneCluster: OneCluster
   private readonly truth: Truth
   readonly injector: Injector
@@ -111,7 +103,6 @@ export class Run {
     this.truth = new Truth(sim, (from, to) => this.injector.faultOf(from, to))
     this.injector = new Injector(sim, plan, () => this.truthChanged())
     const verdicts = new VerdictsAreTrue(sim, this.truth, settings)
-    this.guarantee = new OneSideGoesOn(sim, this.truth, plan)
     const fleet = () => this.injector.fleet
     this.oneCluster = new OneCluster(sim, this.truth, settings, fleet)
     if (settings.shards > 0) this.processes = this.createProcesses()
@@ -120,7 +111,7 @@ export class Run {
     this.rules = [
       this.injector.fleet.knownAddresses,
       verdicts,
-      this.guarantee,
+      new OneSideGoesOn(sim, this.truth, plan),
       this.oneCluster,
       new DecidesOnTruth(verdicts),
       new QuietBeforeDowning(settings),
@@ -241,21 +232,8 @@ export class Run {
       !members.every((node) => seesAllUpAndReachable(node, this.plan.settings))
     )
       return false
-    const uids = members.map(({ uid }) => uid).sort()
-    return members.every(({ state }) => sameUids(state.members, uids))
-  }
-
-  /** Groups the running members by their member list. */
-  views(): ReadonlyMap<string, readonly SimNode[]> {
-    const views = new Map<string, SimNode[]>()
-    for (const node of this.sim.running.filter(hasJoined)) {
-      const view = node.state.members
-        .map((m) => m.uid)
-        .sort()
-        .join()
-      views.set(view, [...(views.get(view) ?? []), node])
-    }
-    return views
+    const uids = uidsText(members)
+    return members.every(({ state }) => uidsText(state.members) === uids)
   }
 }
 
@@ -285,14 +263,10 @@ function seesAllUpAndReachable({ state }: SimNode, { minMembers }: PlanSettings)
   return state.members.every((m) => (m.status === 'up' || waits) && m.reachability === 'reachable')
 }
 
-function sameUids(members: readonly { readonly uid: Uid }[], sorted: readonly Uid[]): boolean {
-  return (
-    members.length === sorted.length &&
-    members
-      .map(({ uid }) => uid)
-      .sort()
-      .every((uid, i) => uid === sorted[i])
-  )
+/** Equal for the same incarnations in any order. */
+function uidsText(nodes: readonly { readonly uid: Uid }[]): string {
+  const uids = nodes.map(({ uid }) => uid)
+  return uids.sort().join()
 }
 
 function simulationOf(plan: Plan): Simulation {

@@ -1,6 +1,7 @@
 /** One incarnation of a simulated node: its machine, its transport and the events it has published. */
 
 import type { Address, Uid } from '../../base/address.js'
+import type { EventOf } from '../../cluster/events/events.js'
 import type { Driver } from '../../cluster/lifecycle/driver.js'
 import { LinkRefs } from '../../cluster/lifecycle/link-refs.js'
 import type { ClusterEvent, ClusterState } from '../../membership/model/model.js'
@@ -8,19 +9,7 @@ import type { Transport } from '../../transport/transport.js'
 import type { NodeClock } from './node-clock.js'
 import type { WatchedMachine } from './watched-machine.js'
 
-/** The events of one type, also where several types share a shape. */
-type EventOf<T extends ClusterEvent['type']> = ClusterEvent extends infer E
-  ? E extends { readonly type: string }
-    ? T extends E['type']
-      ? E
-      : never
-    : never
-  : never
-
 export class SimNode {
-  readonly nodeId: string
-  readonly uid: Uid
-  readonly address: Address
   /** On the node's own clock. */
   readonly startedMs: number
   readonly events: { readonly atMs: number; readonly event: ClusterEvent }[] = []
@@ -40,16 +29,13 @@ export class SimNode {
   readonly links: LinkRefs
 
   constructor(
-    nodeId: string,
-    uid: Uid,
-    address: Address,
+    readonly nodeId: string,
+    readonly uid: Uid,
+    readonly address: Address,
     readonly machine: WatchedMachine,
     readonly transport: Transport,
     readonly clock: NodeClock,
   ) {
-    this.nodeId = nodeId
-    this.uid = uid
-    this.address = address
     this.links = new LinkRefs(transport)
     this.startedMs = clock.nowMs()
   }
@@ -64,6 +50,6 @@ export class SimNode {
   }
 
   eventsOf<T extends ClusterEvent['type']>(type: T): EventOf<T>[] {
-    return this.events.map(({ event }) => event).filter((event): event is EventOf<T> => event.type === type)
+    return this.events.map(({ event }) => event).filter((event) => event.type === type) as EventOf<T>[]
   }
 }

@@ -2,7 +2,7 @@
  * A deterministic cluster: the production machine, codec and driver over the memory transport, on one virtual
  * clock. The seed determines the run. By default, rules check every step of every node.
  */
-import { type Address, makeUid, type Uid } from '../../base/address.js'
+import { type Address, makeUid, sameAddress, type Uid } from '../../base/address.js'
 import type { ShellClock } from '../../base/time/clock.js'
 import { createRandom, forkRandom, type Random } from '../../base/time/random.js'
 import { VirtualClock } from '../../base/time/virtual-clock.js'
@@ -108,12 +108,10 @@ export class Simulation {
   steps = 0
   readonly lease: SimulatedLease
   readonly random: Random
-  private readonly options: SimulationOptions
   private readonly codec: MessageCodec
   private lastUid: Uid | undefined
 
-  constructor(options: SimulationOptions) {
-    this.options = options
+  constructor(private readonly options: SimulationOptions) {
     this.clock = options.beside?.clock ?? new VirtualClock()
     this.runner = new AsyncRunner(this.clock)
     const { seeds = 3, host = HOST } = options
@@ -149,6 +147,10 @@ export class Simulation {
   /** Nodes whose membership has not ended. */
   get running(): SimNode[] {
     return this.nodes.filter((n) => n.ended === undefined)
+  }
+
+  isSeed({ address }: Pick<SimNode, 'address'>): boolean {
+    return this.seeds.some((seed) => sameAddress(seed, address))
   }
 
   /** Starts a node; the first ports are the seeds. */
@@ -305,14 +307,6 @@ export class Simulation {
 
   reorder(a: SimEnd, b: SimEnd, probability: number, upToMs: number, options?: WayOptions): void {
     this.network.reorder(endOf(a), endOf(b), probability, upToMs, options)
-  }
-
-  duplicate(a: SimEnd, b: SimEnd, probability: number, options?: WayOptions): void {
-    this.network.duplicate(endOf(a), endOf(b), probability, options)
-  }
-
-  limit(a: SimEnd, b: SimEnd, bytesPerSecond: number, options?: WayOptions): void {
-    this.network.limit(endOf(a), endOf(b), bytesPerSecond, options)
   }
 
   heal(a: SimEnd, b: SimEnd): void {

@@ -21,47 +21,43 @@ export interface RecordingLimits {
 }
 
 export class Recording {
-  readonly #cluster: Membership
-  readonly #limits: RecordingLimits
-  readonly #stopBeats: () => void
-  readonly #timer: NodeJS.Timeout
-  #events: BeatEvent[] = []
-  #missed = 0
+  private readonly stopBeats: () => void
+  private readonly timer: NodeJS.Timeout
+  private events: BeatEvent[] = []
+  private missed = 0
 
   /** `canSend` returns false under backpressure, which makes the next batch larger. */
   constructor(
-    cluster: Membership,
-    limits: RecordingLimits,
+    private readonly cluster: Membership,
+    private readonly limits: RecordingLimits,
     canSend: () => boolean,
     send: (beats: RecordedBeats) => void,
   ) {
-    this.#cluster = cluster
-    this.#limits = limits
-    this.#stopBeats = cluster.operator.recordBeats((event) => this.#buffer(event))
-    this.#timer = setInterval(() => {
-      if (this.#events.length > 0 && canSend()) send(this.take())
+    this.stopBeats = cluster.operator.recordBeats((event) => this.buffer(event))
+    this.timer = setInterval(() => {
+      if (this.events.length > 0 && canSend()) send(this.take())
     }, limits.recordIntervalMs).unref()
   }
 
   /** Drains the buffer. */
   take(): RecordedBeats {
-    const [events, missed] = [this.#events, this.#missed]
-    this.#events = []
-    this.#missed = 0
+    const [events, missed] = [this.events, this.missed]
+    this.events = []
+    this.missed = 0
     const uids = new Set(events.map((event) => (event.type === 'beat' ? event.uid : undefined)))
-    const { members, self } = this.#cluster.state
+    const { members, self } = this.cluster.state
     const subjects = members.filter(({ uid }) => uids.has(uid)).map(({ uid, nodeId }) => [uid, nodeId])
-    const { intervalMs } = this.#cluster.detection().set
+    const { intervalMs } = this.cluster.detection().set
     return { observer: self.nodeId, intervalMs, subjects: Object.fromEntries(subjects), events, missed }
   }
 
   stop(): void {
-    clearInterval(this.#timer)
-    this.#stopBeats()
+    clearInterval(this.timer)
+    this.stopBeats()
   }
 
-  #buffer(event: BeatEvent): void {
-    if (this.#events.length < this.#limits.recordedEventsMax) this.#events.push(event)
-    else this.#missed++
+  private buffer(event: BeatEvent): void {
+    if (this.events.length < this.limits.recordedEventsMax) this.events.push(event)
+    else this.missed++
   }
 }

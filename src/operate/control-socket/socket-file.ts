@@ -3,6 +3,7 @@
  * one that refuses connections is stale, and any process may remove it. For Windows, see the end of this file.
  */
 import { randomBytes } from 'node:crypto'
+import { once } from 'node:events'
 import {
   type BigIntStats,
   chmodSync,
@@ -171,14 +172,8 @@ export async function bindPrivately(server: Server, given: string): Promise<Boun
     const bytes = Math.max(Buffer.byteLength(path), Buffer.byteLength(hidden))
     if (!IS_WINDOWS && bytes > PATH_BYTES_MAX)
       throw new Error(`a socket path may have at most ${PATH_BYTES_MAX} bytes, but this one needs ${bytes}`)
-    await new Promise<void>((listening, failed) => {
-      server.once('error', failed)
-      // Without `exclusive`, a `node:cluster` worker would accept connections through the primary.
-      server.listen({ path: endpoint, exclusive: true }, () => {
-        server.off('error', failed)
-        listening()
-      })
-    })
+    // Without `exclusive`, a `node:cluster` worker would accept connections through the primary.
+    await once(server.listen({ path: endpoint, exclusive: true }), 'listening')
     if (IS_WINDOWS) writeFileSync(hidden, endpoint)
     chmodSync(hidden, 0o600)
     renameSync(hidden, path)

@@ -31,21 +31,19 @@ export function plainName(name: string): string {
 }
 
 export class AllowedHosts {
-  readonly #patterns: readonly string[]
-  readonly #isOwn: (name: string) => boolean
+  private readonly patterns: readonly string[]
 
   /** `isOwn` recognizes the node's advertised and discovered names, normalized by `plainName`. */
   constructor(
     listenHost: string,
     isExposed: boolean,
     given: readonly string[] | undefined,
-    isOwn: (name: string) => boolean,
+    private readonly isOwn: (name: string) => boolean,
   ) {
     const listen = plainName(listenHost)
     // Remote clients use names that this node cannot know, such as those of services and load balancers.
     const isChecked = given !== undefined || !isExposed
-    this.#patterns = isChecked ? [...ALWAYS_ALLOWED, listen, ...(given ?? [])] : [WILDCARD]
-    this.#isOwn = isOwn
+    this.patterns = isChecked ? [...ALWAYS_ALLOWED, listen, ...(given ?? [])] : [WILDCARD]
   }
 
   /** Returns the host name if it is not allowed. A request without the header is not from a browser. */
@@ -56,6 +54,6 @@ export class AllowedHosts {
     if (isIP(/^\[(.*)\]$/.exec(name)?.[1] ?? name) !== 0) return undefined
     const matches = (allowed: string) =>
       allowed.startsWith(WILDCARD) ? name.endsWith(allowed.slice(WILDCARD.length)) : name === allowed
-    return this.#patterns.some(matches) || this.#isOwn(name) ? undefined : name
+    return this.patterns.some(matches) || this.isOwn(name) ? undefined : name
   }
 }

@@ -53,7 +53,6 @@ test.each([20, 60, 100, 500, 1010, 1060])(
     addQuality(quality, beats, beats.readMs, freshMs, undefined, {
       warmUpBeats: 1000,
       blockMs: 100 * INTERVAL_MS,
-      crashes: 'afterBeat',
     })
     const { recurrenceMs, durationMs } = exact(deltaMs)
     const expected = quality.watchedMs / recurrenceMs

@@ -33,7 +33,7 @@ function qualityOf(
   const readings = readingsOf(beats, clock)
   const freshMs = readings.map((ms, beat) => ms + toleratedMs(beat))
   const quality = new Quality(2)
-  const all: QualityOptions = { warmUpBeats: 0, blockMs: 1000, crashes: 'afterBeat', ...options }
+  const all: QualityOptions = { warmUpBeats: 0, blockMs: 1000, ...options }
   addQuality(quality, beats, readings, freshMs, clock, all)
   return quality
 }
@@ -113,11 +113,6 @@ describe('detection times', () => {
     expect(quantiles(quality)).toEqual([0, 160, 160])
     expect(quality.detection.meanMs).toBeCloseTo((160 + 160 + 60 + 0 + 160) / 5)
   })
-
-  test('are half an interval shorter for crashes at any time', () => {
-    const link = linkOf(Array.from({ length: 1000 }, () => 10))
-    expect(qualityOf(link, () => 150, undefined, { crashes: 'anyTime' }).detection.meanMs).toBeCloseTo(110, 0)
-  })
 })
 
 describe('a paused observer', () => {
@@ -146,7 +141,6 @@ describe('a paused observer', () => {
       addQuality(quality, beats, beats.readMs, freshMs, clock, {
         warmUpBeats: 0,
         blockMs: 1000,
-        crashes: 'afterBeat',
       })
       return quality.mistakes
     }

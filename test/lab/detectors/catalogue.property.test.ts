@@ -15,6 +15,14 @@ interface Origins {
   readonly senderMs: number
 }
 
+/** The levels at which those detectors suspect whose threshold measures something else. */
+const FIXED_LEVELS: Readonly<Record<string, number>> = {
+  skein: 8,
+  'phi-akka': 8,
+  'self-tuning': 1,
+  histogram: 0.99,
+}
+
 const HERE: Origins = { observerMs: 0, senderMs: 0 }
 
 /** Whole milliseconds, so that differences of times are exact wherever the clock starts. */
@@ -91,7 +99,7 @@ describe.each(DETECTORS)('$name', (entry) => {
         const detector = entry.create(given)
         const lastMs = feed(detector, list)
         const atMs = detector.suspectAtMs()
-        const suspicionLevel = entry.suspicionLevel(given.threshold)
+        const suspicionLevel = FIXED_LEVELS[entry.name] ?? given.threshold
         const slackMs = 1e-6 + Math.abs(atMs) * 1e-12 + Math.abs(atMs - lastMs) * 1e-9
         expect(Number.isFinite(atMs)).toBe(true)
         expect(detector.suspects(atMs)).toBe(true)

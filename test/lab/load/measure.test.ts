@@ -6,7 +6,7 @@ import { resultOf } from '../../../src/lab/load/measure.js'
 function hostReport(
   ...suspicions: readonly (readonly [uid: string, firstMs: number])[]
 ): Collected & { isVictim: boolean } {
-  const counts = { disagreeing: 0, disagreedMs: 0, flaps: 0, falseUnreachable: suspicions.length }
+  const counts = { disagreeing: 0, disagreedMs: 0, flaps: 0 }
   const sizes = { rssKiB: 1, ownRssKiB: 0, descriptors: 1, descriptorsMax: 1, work: {} }
   return {
     observed: {

@@ -108,12 +108,12 @@ describe('false positives', () => {
     observer.expect({ ...all, excused: [B] })
     see(A, 1400, eventOf('unreachable', B, C))
     see(B, 1400, eventOf('unreachable', C))
-    const { falseUnreachable, falseReports } = observer.observed(1500)
-    expect(falseUnreachable).toBe(2)
+    const { suspicions, falseReports } = observer.observed(1500)
+    expect(suspicions).toMatchObject([{ uid: C, reports: 2 }])
     expect(falseReports[0]).toEqual({ atMs: 1400, observer: 'node-a', subject: 'node-c' })
     observer.excuse([C])
     see(A, 1600, eventOf('reachable', C), eventOf('unreachable', C))
-    expect(observer.observed(1700).falseUnreachable).toBe(2)
+    expect(observer.observed(1700).suspicions).toMatchObject([{ uid: C, reports: 2 }])
   })
 
   it('count as flaps when repeated within a scenario', () => {
@@ -125,7 +125,7 @@ describe('false positives', () => {
     expect(observer.observed(1700).flaps).toBe(1)
     observer.begin(2000)
     see(A, 2100, ...away)
-    expect(observer.observed(2200)).toMatchObject({ flaps: 0, falseUnreachable: 1 })
+    expect(observer.observed(2200)).toMatchObject({ flaps: 0, suspicions: [{ uid: C, reports: 1 }] })
   })
 })
 

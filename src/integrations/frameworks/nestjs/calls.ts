@@ -52,19 +52,17 @@ export class OpenCall {
   previous: OpenCall | undefined
   next: OpenCall | undefined
   readonly number = ++CALL_NUMBERS.last
-  readonly #listener: CallListener
-  readonly #abort = new Cancellation()
-  #received = 0
+  private readonly abort = new Cancellation()
+  private received = 0
   /** Set if the final response overtook some values. The timer limits the wait for them. */
-  #earlyEnd: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined
+  private earlyEnd: { readonly end: EndFrame; readonly timer: NodeJS.Timeout } | undefined
 
-  constructor(listener: CallListener) {
-    this.#listener = listener
+  constructor(private readonly listener: CallListener) {
     OPEN_CALLS.set(this.number, this)
   }
 
   get signal(): AbortSignal {
-    return this.#abort.signal
+    return this.abort.signal
   }
 
   get isOpen(): boolean {
@@ -72,47 +70,47 @@ export class OpenCall {
   }
 
   takeValue(index: number, packet: unknown): void {
-    if (index !== this.#received) return this.fail(this.#lostValueError())
-    this.#received += 1
-    this.#earlyEnd?.timer.refresh()
-    this.#listener.onPacket(packet, false)
-    if (this.#earlyEnd !== undefined) this.takeEnd(this.#earlyEnd.end)
+    if (index !== this.received) return this.fail(this.lostValueError())
+    this.received += 1
+    this.earlyEnd?.timer.refresh()
+    this.listener.onPacket(packet, false)
+    if (this.earlyEnd !== undefined) this.takeEnd(this.earlyEnd.end)
   }
 
   takeEnd(end: EndFrame): void {
     if (!this.isOpen) return
     const [count, packet] = end
-    if (count > this.#received) {
-      this.#earlyEnd ??= {
+    if (count > this.received) {
+      this.earlyEnd ??= {
         end,
-        timer: setTimeout(() => this.fail(this.#lostValueError()), LIMITS.lateValueMs),
+        timer: setTimeout(() => this.fail(this.lostValueError()), LIMITS.lateValueMs),
       }
       return
     }
-    this.#unregister()
-    this.#listener.onPacket(packet, true)
+    this.unregister()
+    this.listener.onPacket(packet, true)
   }
 
   fail(error: unknown): void {
     if (!this.isOpen) return
     this.cancel()
-    this.#listener.onError(error)
+    this.listener.onError(error)
   }
 
   /** Cancels the request, which makes the server unsubscribe from the handler's Observable. */
   cancel(): void {
-    if (this.#unregister()) this.#abort.abort()
+    if (this.unregister()) this.abort.abort()
   }
 
-  #unregister(): boolean {
-    clearTimeout(this.#earlyEnd?.timer)
+  private unregister(): boolean {
+    clearTimeout(this.earlyEnd?.timer)
     return OPEN_CALLS.delete(this.number)
   }
 
-  #lostValueError(): SkeinError {
+  private lostValueError(): SkeinError {
     return new SkeinError(
       'ERR_SKEIN_STREAM_RESET',
-      `the stream was ended after ${this.#received} values because the next one was lost in transit. Call again`,
+      `the stream was ended after ${this.received} values because the next one was lost in transit. Call again`,
     )
   }
 }

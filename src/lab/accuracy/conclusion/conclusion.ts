@@ -1,9 +1,9 @@
 /** Chooses the question that a run answers first. Every other ranking becomes a further answer. */
 
 import { detectorNamed } from '../../detectors/catalogue.js'
+import { groupBy } from '../../report/group.js'
 import type { AccuracyResult, Recommendation } from '../result.js'
 import { falsePositivesText, timeText } from '../summary/format.js'
-import { groupBy } from '../summary/group.js'
 import { conditionsText, type Panel, panelsOf, widestViews } from '../summary/panel.js'
 import {
   ALL_OF,

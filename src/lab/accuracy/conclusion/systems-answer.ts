@@ -3,11 +3,11 @@
  * defaults differ mainly in their timeouts.
  */
 
+import { groupBy } from '../../report/group.js'
 import { QUIET_SKEIN } from '../protocols/protocols.js'
 import type { AccuracyResult } from '../result.js'
 import { SHIPPED, type ShippedCondition } from '../scenarios.js'
 import { detectionMs } from '../summary/curve.js'
-import { groupBy } from '../summary/group.js'
 import { errsLessByRun, isFasterByRun } from '../summary/paired.js'
 import {
   ALL_OF,

@@ -1,8 +1,8 @@
 /** Converts the links of a custom scenario to cases for heartbeat replay (`../replay/`). */
 import { linkCase, type ReplayScenario } from '../replay/scenarios.js'
-import { exponential, lognormal } from '../trace/distributions.js'
+import { lognormal } from '../trace/distributions.js'
 import type { LossModel } from '../trace/loss.js'
-import { renewal, type StallModel } from '../trace/stalls.js'
+import { lognormalStalls, type StallModel } from '../trace/stalls.js'
 import type { CustomLink, CustomScenario, Episodes } from './scenario.js'
 
 export function customLinks({ name, links }: CustomScenario): ReplayScenario {
@@ -25,11 +25,7 @@ export function customLinks({ name, links }: CustomScenario): ReplayScenario {
 }
 
 function episodeModelOf(episodes: Episodes | undefined): StallModel {
-  if (episodes === undefined) return () => new Float64Array()
-  return renewal(
-    (random) => exponential(random, episodes.everyMs),
-    (random) => lognormal(random, episodes.medianMs, episodes.sigma),
-  )
+  return episodes === undefined ? () => new Float64Array() : lognormalStalls(episodes)
 }
 
 /** An outage covers the whole interval of each heartbeat that is due during it. */

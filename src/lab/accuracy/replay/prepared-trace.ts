@@ -1,5 +1,6 @@
 /** Prepares links once for all detectors, on a common timeline that exposes correlated false positives. */
-import { groupBy } from '../summary/group.js'
+
+import { groupBy } from '../../report/group.js'
 import type { LinkTrace } from '../trace/trace.js'
 import { acceptedBeats, type Beats } from './beats.js'
 import { readingsOf } from './freshness.js'

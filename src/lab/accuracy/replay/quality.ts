@@ -10,11 +10,6 @@ import type { ObserverClock } from './observer-clock.js'
 export interface QualityOptions {
   /** Heartbeats that only train the detector; 1000 in the literature. */
   readonly warmUpBeats: number
-  /**
-   * When hypothetical crashes occur: right after each send (the worst case), or uniformly within the
-   * interval.
-   */
-  readonly crashes: 'afterBeat' | 'anyTime'
   /** Length of the time blocks used for confidence intervals. */
   readonly blockMs: number
   /** The start of block 0 on the observer's clock. Default: the end of the warm-up. */
@@ -44,9 +39,6 @@ export class Quality {
     return 1 - this.mistakenMs / this.watchedMs
   }
 }
-
-/** Golden ratio: its multiples spread evenly over [0, 1), however many are taken. */
-const GOLDEN_RATIO_STEP = (Math.sqrt(5) - 1) / 2
 
 /**
  * Adds a link to `quality`. `readings` and `freshMs` are on the detector's clock, which `clock` converts to
@@ -98,7 +90,7 @@ export function addQuality(
         : clock === undefined
           ? fresh
           : clock.noticesAt(fresh)
-    addCrashes(quality.detection, beats, beat, detectedAtMs, options.crashes)
+    addCrashes(quality.detection, beats, beat, detectedAtMs)
   }
   if (suspectedSinceMs !== Number.POSITIVE_INFINITY)
     quality.mistakenMs += untilMs - Math.max(suspectedSinceMs, fromMs)
@@ -106,24 +98,19 @@ export function addQuality(
 }
 
 /**
- * Adds a hypothetical crash after this heartbeat and after each lost one that follows it. The same freshness
- * point detects them all. The detection time is 0 if the peer is already suspected.
+ * Adds a hypothetical crash right after this heartbeat is sent (the worst case), and after each lost one that
+ * follows it. The same freshness point detects them all. The detection time is 0 if the peer is already
+ * suspected.
  */
 function addCrashes(
   detection: DurationHistogram,
   { turn, allSentMs, count }: Beats,
   beat: number,
   detectedAtMs: number,
-  crashes: QualityOptions['crashes'],
 ): void {
   const until = beat + 1 < count ? turn[beat + 1]! : allSentMs.length
-  for (let sent = turn[beat]!; sent < until; sent += 1) {
-    const sentMs = allSentMs[sent]!
-    const nextMs = allSentMs[sent + 1] ?? sentMs
-    const crashMs =
-      crashes === 'afterBeat' ? sentMs : sentMs + ((sent * GOLDEN_RATIO_STEP) % 1) * (nextMs - sentMs)
-    detection.add(Math.max(0, detectedAtMs - crashMs))
-  }
+  for (let sent = turn[beat]!; sent < until; sent += 1)
+    detection.add(Math.max(0, detectedAtMs - allSentMs[sent]!))
 }
 
 // A logarithmic histogram of durations, indexed by the bits of a double for speed.

@@ -43,12 +43,7 @@ export function qualityOf(
       throw moduleError(candidate.module, cause, `${candidate.name} with ${JSON.stringify(settings)}: `)
     }
     if (delayMs > 0) for (let beat = 0; beat < beats.count; beat += 1) freshMs[beat]! += delayMs
-    addQuality(quality, beats, readings, freshMs, clock, {
-      warmUpBeats,
-      blockMs,
-      originMs,
-      crashes: 'afterBeat',
-    })
+    addQuality(quality, beats, readings, freshMs, clock, { warmUpBeats, blockMs, originMs })
   }
   return quality
 }

@@ -1,7 +1,8 @@
 /** Produces the caveats shown with accuracy results. */
+
+import { groupBy } from '../../report/group.js'
 import type { AccuracyResult, Timing } from '../result.js'
 import { SCENARIOS } from '../scenarios.js'
-import { groupBy } from './group.js'
 
 const TIMING_NOTES: Readonly<Record<Timing, readonly string[]>> = {
   'one clock': [],

@@ -7,6 +7,7 @@
  */
 import type { AccuracyResult } from '../result.js'
 import type { Series } from './panel.js'
+import { sum } from './pool.js'
 
 /**
  * The mean detection times at which detectors are compared, in heartbeat intervals. At a whole number,
@@ -84,8 +85,4 @@ function liesBelow(own: Curve, other: Curve): boolean {
 
 function countsOf(curve: Curve): [time: string, counts: readonly number[]][] {
   return curve.flatMap(({ mistakesAtEqualTime = {} }) => Object.entries(mistakesAtEqualTime))
-}
-
-function sum(values: readonly number[]): number {
-  return values.reduce((total, value) => total + value, 0)
 }

@@ -1,9 +1,10 @@
 /** Groups results into comparable panels, then by detector and setting. */
+
+import { groupBy } from '../../report/group.js'
 import type { AccuracyResult, EngineName, Level } from '../result.js'
 import { SCENARIOS, type Scenario } from '../scenarios.js'
 import { detectionMs } from './curve.js'
 import { caseText } from './format.js'
-import { groupBy } from './group.js'
 import { pool } from './pool.js'
 
 export interface Series {
@@ -38,14 +39,14 @@ const USER_TRACE: Scenario = {
   id: 'trace',
   title: 'recorded by you',
   happens: 'recorded heartbeats',
-  truth: 'all alive',
+  // Truth: all alive.
   engines: ['A'],
 }
 
 const CUSTOM_SCENARIO: Omit<Scenario, 'id'> = {
   title: 'custom scenario',
   happens: 'conditions from the scenario file',
-  truth: 'only nodes marked as faulty have failed',
+  // Truth: only nodes marked as faulty have failed.
   engines: ['A', 'B'],
 }
 

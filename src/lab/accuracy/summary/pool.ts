@@ -85,7 +85,7 @@ function unseen({ mistakesPerCause = 1 }: AccuracyResult): number {
   return EVENTS_UNSEEN * mistakesPerCause
 }
 
-function sum(values: readonly number[]): number {
+export function sum(values: readonly number[]): number {
   return values.reduce((total, value) => total + value, 0)
 }
 

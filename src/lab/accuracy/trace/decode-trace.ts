@@ -52,10 +52,6 @@ export class TraceDecoder {
 
   constructor(private readonly zeroRtt?: ZeroMeaning) {}
 
-  push(chunk: Uint8Array): void {
-    this.readLines(chunk)
-  }
-
   /**
    * `allowTruncated` accepts a file without its end marker. `endsMidStream` discards the incomplete last
    * line.
@@ -63,7 +59,7 @@ export class TraceDecoder {
   finish(allowTruncated: boolean, endsMidStream = false): Trace {
     // Text files may lack the final newline. In skein's format, only the end marker is complete without one.
     const isLastWhole = this.format !== 'skein' || END_LINE.test(Buffer.from(this.lines.unended).toString())
-    if (isLastWhole && !endsMidStream && this.lines.unended.length > 0) this.readLines(NEWLINE)
+    if (isLastWhole && !endsMidStream && this.lines.unended.length > 0) this.push(NEWLINE)
     if (this.format === 'unknown')
       throw this.firstLine === undefined ? traceError('the file is empty') : this.noHeading()
     if (this.format === 'skein' && !this.isEnded && !allowTruncated) throw truncated(this.beatCount)
@@ -127,7 +123,7 @@ export class TraceDecoder {
     )
   }
 
-  private readLines(chunk: Uint8Array): void {
+  push(chunk: Uint8Array): void {
     try {
       if (this.lines.push(chunk, (bytes, from, until) => this.readLine(bytes, from, until))) return
     } catch (error) {

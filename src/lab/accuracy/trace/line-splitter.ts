@@ -13,7 +13,7 @@ export class LineSplitter {
   /** Calls `onLine` for each complete line. Returns false if a line exceeds `lineBytesMax`. */
   push(given: Uint8Array, onLine: (bytes: Uint8Array, from: number, until: number) => void): boolean {
     const chunk = this.withNewlines(given)
-    const bytes = this.rest.length === 0 ? chunk : joined(this.rest, chunk)
+    const bytes = this.rest.length === 0 ? chunk : Buffer.concat([this.rest, chunk])
     let from = 0
     for (;;) {
       const newline = bytes.indexOf(NEWLINE, from)
@@ -40,11 +40,4 @@ export class LineSplitter {
     this.isAfterReturn = chunk.at(-1) === CARRIAGE_RETURN
     return Buffer.from(Buffer.from(rest).toString('latin1').replace(/\r\n?/g, '\n'), 'latin1')
   }
-}
-
-function joined(first: Uint8Array, second: Uint8Array): Uint8Array {
-  const all = new Uint8Array(first.length + second.length)
-  all.set(first)
-  all.set(second, first.length)
-  return all
 }

@@ -2,6 +2,8 @@
  * Keeps what the further columns of a round-trip CSV file say about one link: sequence numbers, and labels
  * that may tell several series apart.
  */
+
+import { groupBy } from '../../report/group.js'
 import { TRACE_LIMITS } from './limits.js'
 import { countMisfits, type Probes, probesOf, SERIES_ROWS_MIN } from './probe-times.js'
 import type { LinkTrace } from './trace.js'
@@ -94,13 +96,7 @@ export function seriesLabels(
 /** Groups rows by the values of the labels. */
 export function rowsBy(labels: readonly Label[], rows: Uint32Array): Map<string, Uint32Array> {
   if (labels.length === 0) return new Map([['', rows]])
-  const groups = new Map<string, number[]>()
-  for (const row of rows) {
-    const key = labels.map(({ values, codes }) => values[codes[row]!]).join(' ')
-    const group = groups.get(key)
-    if (group === undefined) groups.set(key, [row])
-    else group.push(row)
-  }
+  const groups = groupBy(rows, (row) => labels.map(({ values, codes }) => values[codes[row]!]).join(' '))
   return new Map([...groups].map(([key, group]) => [key, Uint32Array.from(group)]))
 }
 

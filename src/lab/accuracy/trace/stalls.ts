@@ -3,6 +3,7 @@
  * Work due during a stall runs at its end.
  */
 import type { Random } from '../../../base/time/random.js'
+import type { Episodes } from '../custom/scenario.js'
 import { exponential, lognormal, type Sampler } from './distributions.js'
 
 export type StallModel = (untilMs: number, random: Random) => Float64Array
@@ -24,23 +25,22 @@ export function renewal(
   }
 }
 
+/** Stalls of lognormal length, with exponential gaps of mean `everyMs` between them. */
+export function lognormalStalls({ everyMs, medianMs, sigma }: Episodes): StallModel {
+  return renewal(
+    (random) => exponential(random, everyMs),
+    (random) => lognormal(random, medianMs, sigma),
+  )
+}
+
 /** Scavenges of V8. */
-export const MINOR_COLLECTIONS = renewal(
-  (random) => exponential(random, 600),
-  (random) => lognormal(random, 1.5, 0.5),
-)
+export const MINOR_COLLECTIONS = lognormalStalls({ everyMs: 600, medianMs: 1.5, sigma: 0.5 })
 
 /** Full collections of V8 with a heap of 1 to 4 GB. */
-export const MAJOR_COLLECTIONS = renewal(
-  (random) => exponential(random, 180_000),
-  (random) => lognormal(random, 60, 0.7),
-)
+export const MAJOR_COLLECTIONS = lognormalStalls({ everyMs: 180_000, medianMs: 60, sigma: 0.7 })
 
 /** Synchronous application work, such as parsing or hashing: once in 10 minutes, with a median of 400 ms. */
-export const APPLICATION_WORK = renewal(
-  (random) => exponential(random, 600_000),
-  (random) => lognormal(random, 400, 1),
-)
+export const APPLICATION_WORK = lognormalStalls({ everyMs: 600_000, medianMs: 400, sigma: 1 })
 
 /** `APPLICATION_WORK`, capped at 10 s. */
 export const APPLICATION_WORK_TO_10_S = renewal(
@@ -67,10 +67,7 @@ export const SUSPENDS = renewal(
  * An overloaded machine, fitted to a recording over loopback: about 20 stalls above 100 ms per minute, and one
  * above 1.6 s every 2 minutes.
  */
-export const STARVATION = renewal(
-  (random) => exponential(random, 1000),
-  (random) => lognormal(random, 73, 1.36),
-)
+export const STARVATION = lognormalStalls({ everyMs: 1000, medianMs: 73, sigma: 1.36 })
 
 const QUOTA_PERIOD_MS = 100
 

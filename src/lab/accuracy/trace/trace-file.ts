@@ -23,8 +23,6 @@ const PIECE_CHARACTERS = 256 * 1024
  * valid.
  */
 export class TraceWriter {
-  private readonly path: string
-  private readonly file: FileHandle
   private readonly encoder = new TraceEncoder()
   private text = ''
   private linkCount = 0
@@ -34,10 +32,10 @@ export class TraceWriter {
   private failure: SkeinError | undefined
   private isDiskBroken = false
 
-  private constructor(path: string, file: FileHandle) {
-    this.path = path
-    this.file = file
-  }
+  private constructor(
+    private readonly path: string,
+    private readonly file: FileHandle,
+  ) {}
 
   /** Creates `path`, which must not exist. */
   static async create(path: string, header: TraceHeader): Promise<TraceWriter> {

@@ -47,7 +47,6 @@ const FIRST_CAPACITY = 16
  * from the send times.
  */
 export class LinkBuilder {
-  private readonly info: LinkInfo
   private sequences = new Float64Array(FIRST_CAPACITY)
   private sentMs = new Float64Array(FIRST_CAPACITY)
   private arrivedMs = new Float64Array(FIRST_CAPACITY)
@@ -56,9 +55,7 @@ export class LinkBuilder {
   /** Set by `finish` if a sequence number has two send times, which suggests that links were mixed. */
   sentTwice: number | undefined
 
-  constructor(info: LinkInfo) {
-    this.info = info
-  }
+  constructor(private readonly info: LinkInfo) {}
 
   /** Pass Infinity as `arrivedMs` for a lost heartbeat. */
   add(sequence: number, sentMs: number, arrivedMs: number): void {

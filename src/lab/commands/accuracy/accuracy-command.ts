@@ -9,7 +9,7 @@ import { TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
 import { EXIT, exitHelp } from '../../../cli/exit.js'
 import { printCodedFailure } from '../../../cli/failure.js'
 import { whole } from '../../../cli/flag-parser.js'
-import { linePrinter } from '../../../cli/line-printer.js'
+import { linePrinter, type Print } from '../../../cli/line-printer.js'
 import { findAgent } from '../../../cli/operate/find-agent.js'
 import { localCommand, type OperatorFlags } from '../../../cli/operate/operator-command.js'
 import { OperatorError, wrongUsage } from '../../../cli/operate/operator-error.js'
@@ -208,8 +208,6 @@ interface RecordFlags extends OperatorFlags {
   readonly seconds: number
   readonly out: string
 }
-
-type Print = (line: string) => void
 
 const SECONDS_MAX = Math.floor(TIMER_DELAY_MAX_MS / 1000)
 

@@ -3,6 +3,8 @@ import { type ChildProcess, fork } from 'node:child_process'
 import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
+import { systemClock } from '../../../base/time/clock.js'
+import { withTimeout } from '../../../base/time/with-timeout.js'
 import type { ParentCommand, ParentReply } from '../../../cli/agent-control.js'
 import type { Line } from '../../../cli/agent-lines.js'
 import type { ShellEvent } from '../../../cluster/events/events.js'
@@ -92,20 +94,16 @@ export class DemoAgent {
   /** Sends a command over IPC. Rejects on a refusal, a failed send or a timeout. */
   async request(command: ParentCommand): Promise<Extract<ParentReply, { ok: true }>> {
     const id = ++this.#requests
-    let timer: NodeJS.Timeout | undefined
-    const reply = await new Promise<ParentReply>((resolve, reject) => {
-      timer = setTimeout(
-        () => reject(new Error(`${this.name} did not answer '${command.cmd}' within ${REPLY_TIMEOUT_MS} ms`)),
-        REPLY_TIMEOUT_MS,
-      )
+    const replied = new Promise<ParentReply>((resolve, reject) => {
       this.#replies.set(id, resolve)
       this.#child.send({ ...command, id }, (error) => {
         if (error !== null) reject(error)
       })
-    }).finally(() => {
-      clearTimeout(timer)
-      this.#replies.delete(id)
     })
+    const late = () => new Error(`${this.name} did not answer '${command.cmd}' within ${REPLY_TIMEOUT_MS} ms`)
+    const reply = await withTimeout(replied, systemClock, REPLY_TIMEOUT_MS, late).finally(() =>
+      this.#replies.delete(id),
+    )
     if (!reply.ok)
       throw new Error(`${this.name} answered '${command.cmd}' with ${reply.code}: ${reply.message}`)
     return reply

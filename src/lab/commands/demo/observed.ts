@@ -78,10 +78,9 @@ export function mustNotHaveEmitted(
   types: readonly Line['type'][],
   sinceMs: number,
   what: string,
-  uid?: string,
 ): void {
   for (const agent of agents) {
-    const [line] = emitted(agent, types, sinceMs, uid)
+    const [line] = emitted(agent, types, sinceMs)
     if (line !== undefined)
       throw new StepFailure(`${what}, but ${agent.name} reported ${JSON.stringify(line)}`)
   }

@@ -4,6 +4,7 @@
  */
 import type { Line } from '../../../cli/agent-lines.js'
 import { type Paint as PaintText, painter, visibleLength } from '../../../cli/style.js'
+import type { ShellEvent } from '../../../cluster/events/events.js'
 import { eventText } from '../../../cluster/text/events.js'
 import type { DemoAgent, Stamped } from './demo-agent.js'
 import { type MemberRow, memberLines, type Paint } from './member-table.js'
@@ -38,8 +39,11 @@ const SHOWN_TYPES: ReadonlySet<Line['type']> = new Set([
   'joinRejected',
   'connectionRejected',
   'selfPaused',
-  'failed',
 ])
+
+function isShown(line: Line): line is Extract<Line, ShellEvent> {
+  return SHOWN_TYPES.has(line.type)
+}
 
 export class Timeline implements Reporter {
   readonly #screen: Screen
@@ -74,20 +78,7 @@ export class Timeline implements Reporter {
   }
 
   event(agent: DemoAgent, line: Stamped<Line>): void {
-    if (
-      agent !== this.#viewpoint() ||
-      !SHOWN_TYPES.has(line.type) ||
-      line.type === 'started' ||
-      line.type === 'failed' ||
-      line.type === 'summary' ||
-      line.type === 'outputLost' ||
-      line.type === 'uncontrolled' ||
-      line.type === 'memoryFault' ||
-      line.type === 'management' ||
-      line.type === 'certificateLoaded' ||
-      line.type === 'certificateFault'
-    )
-      return
+    if (agent !== this.#viewpoint() || !isShown(line)) return
     this.#print(this.#style('dim', `${this.#time()}  ${agent.name}: ${eventText(line).text}`))
   }
 

@@ -13,7 +13,7 @@ import type { LoadPlan } from '../../load/load.js'
 import type { CoordinatorConfig } from '../../load/machines/coordinator.js'
 import type { HostConfig } from '../../load/machines/host-agent.js'
 import { type NamedScenario, readScenarios } from '../../load/scenarios.js'
-import type { NamedDowning, NodeSetup, PROFILES } from '../../load/setup/node-setup.js'
+import type { NamedDowning, NodeSetup } from '../../load/setup/node-setup.js'
 import { limitLines } from '../../load/verdicts/limits.js'
 
 /** An unparsed pass criterion from `--expect` or `--limits`, with its file and line if it has one. */
@@ -22,11 +22,10 @@ export interface WrittenLimit {
   readonly place?: string
 }
 
-export interface LoadFlags extends DowningFlags {
+export interface LoadFlags extends DowningFlags, Omit<NodeSetup, 'downing' | 'traffic'> {
   readonly nodes: number
   readonly processes?: number
   readonly scenario: readonly NamedScenario[]
-  readonly profile: keyof typeof PROFILES
   readonly timeout: number
   readonly dilate?: number | 'auto'
   readonly json: boolean
@@ -36,13 +35,8 @@ export interface LoadFlags extends DowningFlags {
   readonly results?: string
   readonly expect?: readonly string[]
   readonly limits?: readonly WrittenLimit[]
-  readonly program?: string
-  readonly programOptions?: unknown
   readonly traffic?: readonly string[]
-  readonly lateMs: number
   readonly rest: number
-  readonly settings?: NodeSetup['settings']
-  readonly dataDir?: string
   readonly hosts?: number
   readonly host?: Address
   readonly listen?: Address

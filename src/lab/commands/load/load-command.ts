@@ -24,7 +24,7 @@ import {
   settingsIn,
   type WrittenLimit,
 } from './flags.js'
-import { load } from './load.js'
+import { LoadRunner } from './load.js'
 
 export function loadCommand(): Command {
   const command = new Command('load').description(
@@ -37,7 +37,7 @@ export function loadCommand(): Command {
   return command.addHelpText('after', HELP).action(async function (this: Command, flags: LoadFlags) {
     if (flags.report !== undefined) expectFolder(this, flags.report, 'report')
     process.exitCode = await (flags.host === undefined
-      ? load(configOf(this, flags), flags)
+      ? new LoadRunner(configOf(this, flags), flags).run()
       : host(hostConfigOf(this, flags)))
   })
 }

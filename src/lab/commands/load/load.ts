@@ -46,12 +46,7 @@ export interface LoadOutput {
   readonly results?: string | undefined
 }
 
-/** Resolves with the exit code. A signal ends the test early with partial results. */
-export function load(config: LoadConfig, output: LoadOutput): Promise<number> {
-  return new LoadRunner(config, output).run()
-}
-
-class LoadRunner {
+export class LoadRunner {
   private readonly startedAt = new Date()
   private readonly machine = machineText(describeMachine())
   private readonly printLine = linePrinter()
@@ -71,6 +66,7 @@ class LoadRunner {
     this.progress = new LoadProgress(config.dilation !== undefined)
   }
 
+  /** Resolves with the exit code. A signal ends the test early with partial results. */
   async run(): Promise<number> {
     const { exit, failure } = await endingOf((signal) => this.test(signal))
     this.progress.close()

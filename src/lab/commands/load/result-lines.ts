@@ -22,6 +22,7 @@ import {
   unitsText,
   valueText,
   wholeText,
+  whyText,
 } from '../../load/verdicts/format.js'
 import { faultOf, happeningsOf } from '../../load/verdicts/story.js'
 import { timeCards } from '../../load/verdicts/time-cards.js'
@@ -147,13 +148,12 @@ function faultLines(result: LoadResult): string[] {
 function callLines({ flows }: UserFigures): string[] {
   const rows = Object.entries(flows).flatMap(([name, phases]) =>
     Object.entries(phases).map(([phase, figures]: [string, CallFigures], i) => {
-      const { calls, p50Ms, p99Ms, maxMs, late, failed, lost, duplicates, disordered, why } = figures
-      const others = Object.entries({ duplicates, disordered }).filter(([, count]) => count > 0)
+      const { calls, p50Ms, p99Ms, maxMs, late, failed, lost } = figures
       return [
         ...[i === 0 ? name : '', phase, wholeText(calls)],
         ...[p50Ms, p99Ms, maxMs].map((ms) => timeText(ms ?? Number.NaN)),
         ...[late, failed, lost].map(wholeText),
-        countsText({ ...why, ...Object.fromEntries(others) }),
+        whyText(figures),
       ]
     }),
   )

@@ -331,7 +331,7 @@ async function simulate(plans: Plans, options: SimulateOptions): Promise<number>
   })
   progress.close()
   if (interrupted !== undefined)
-    console.error(`interrupted: ${totals.seeds} of ${counted(plans.count)} completed`)
+    console.error(`interrupted: ${totals.counts.seeds} of ${counted(plans.count)} completed`)
   const summary = totals.summary(performance.now() - startedMs)
   print(
     json
@@ -434,11 +434,11 @@ class SimulationProgress extends StatusLine {
     const startedMs = performance.now()
     super(() => {
       const passedMs = performance.now() - startedMs
-      const parts = [`${totals.seeds} of ${counted(seeds)}`, durationText(passedMs)]
+      const parts = [`${totals.counts.seeds} of ${counted(seeds)}`, durationText(passedMs)]
       if (totals.violated > 0) parts.push(`${totals.violated} violated`)
       if (this.shrinking.size > 0) parts.push('shrinking a failing plan')
-      else if (totals.seeds > 0)
-        parts.push(`${durationText((passedMs / totals.seeds) * (seeds - totals.seeds))} left`)
+      else if (totals.counts.seeds > 0)
+        parts.push(`${durationText((passedMs / totals.counts.seeds) * (seeds - totals.counts.seeds))} left`)
       return parts.join(', ')
     })
   }

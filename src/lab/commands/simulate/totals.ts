@@ -1,6 +1,6 @@
 /** Accumulates the results of all seeds. */
 import type { WorkCounters } from '../../../membership/work-counts.js'
-import { sumWork, type WorkPerNode, workPerNode } from '../../report/work-per-node.js'
+import { sumWork, workPerNode } from '../../report/work-per-node.js'
 import type { Plan } from '../../sim/plan/plan.js'
 import type { Answer } from './worker.js'
 
@@ -12,79 +12,59 @@ export interface TwoOwnersTotal {
   readonly replay: string
 }
 
-export interface Summary {
-  readonly summary: true
-  readonly seeds: number
-  readonly steps: number
-  readonly safetyViolations: number
-  readonly livenessViolations: number
-  /** Runs in which a membership rule relied on an exemption, and the total of that time. */
-  readonly excusedRuns: number
-  readonly excusedMs: number
-  readonly virtualMs: number
-  readonly wallMs: number
-  /** Runs that had more than one cluster at some time, and the total of that time. */
-  readonly twoClustersRuns: number
-  readonly twoClustersMs: number
-  /** Runs in which a unit or lock had two owners, the total of that time, and both by exemption. */
-  readonly twoOwnersRuns: number
-  readonly twoOwnersMs: number
-  readonly twoOwners: Readonly<Record<string, TwoOwnersTotal>>
-  /** Mean work per node and run. */
-  readonly perNode: WorkPerNode
-}
+export type Summary = ReturnType<Totals['summary']>
 
 export class Totals {
-  seeds = 0
-  private steps = 0
-  private virtualMs = 0
-  private excusedRuns = 0
-  private excusedMs = 0
-  private twoClustersRuns = 0
-  private twoClustersMs = 0
-  private twoOwnersRuns = 0
-  private twoOwnersMs = 0
+  /** In the order of the JSON output. */
+  readonly counts = {
+    seeds: 0,
+    steps: 0,
+    safetyViolations: 0,
+    livenessViolations: 0,
+    /** Runs in which a membership rule relied on an exemption, and the total of that time. */
+    excusedRuns: 0,
+    excusedMs: 0,
+    virtualMs: 0,
+    /** Only `summary` knows it. */
+    wallMs: 0,
+    /** Runs that had more than one cluster at some time, and the total of that time. */
+    twoClustersRuns: 0,
+    twoClustersMs: 0,
+    /** Runs in which a unit or lock had two owners, and the total of that time. */
+    twoOwnersRuns: 0,
+    twoOwnersMs: 0,
+  }
+  /** The same by exemption. */
   private readonly twoOwners = new Map<string, { runs: number; ms: number; example: Plan }>()
   private work: WorkCounters = {}
   private nodes = 0
-  private readonly violations = { safety: 0, liveness: 0 }
 
   constructor(private readonly replay: (plan: Plan) => string) {}
 
   add(plan: Plan, answer: Answer): void {
     const { steps, virtualMs, excusedMs, twoClustersMs, work, nodesStarted, finding } = answer
-    this.seeds += 1
-    this.steps += steps
-    this.virtualMs += virtualMs
-    this.excusedMs += excusedMs
-    if (excusedMs > 0) this.excusedRuns += 1
-    this.twoClustersMs += twoClustersMs
-    if (twoClustersMs > 0) this.twoClustersRuns += 1
+    this.counts.seeds += 1
+    this.counts.steps += steps
+    this.counts.virtualMs += virtualMs
+    this.counts.excusedMs += excusedMs
+    if (excusedMs > 0) this.counts.excusedRuns += 1
+    this.counts.twoClustersMs += twoClustersMs
+    if (twoClustersMs > 0) this.counts.twoClustersRuns += 1
     this.addTwoOwners(plan, answer)
     this.work = sumWork([this.work, work])
     this.nodes += nodesStarted
-    if (finding !== undefined) this.violations[finding.kind] += 1
+    if (finding !== undefined) this.counts[`${finding.kind}Violations`] += 1
   }
 
   get violated(): number {
-    return this.violations.safety + this.violations.liveness
+    return this.counts.safetyViolations + this.counts.livenessViolations
   }
 
-  summary(wallMs: number): Summary {
+  summary(wallMs: number) {
     return {
       summary: true,
-      seeds: this.seeds,
-      steps: this.steps,
-      safetyViolations: this.violations.safety,
-      livenessViolations: this.violations.liveness,
-      excusedRuns: this.excusedRuns,
-      excusedMs: this.excusedMs,
-      virtualMs: this.virtualMs,
+      ...this.counts,
       wallMs: Math.round(wallMs),
-      twoClustersRuns: this.twoClustersRuns,
-      twoClustersMs: this.twoClustersMs,
-      twoOwnersRuns: this.twoOwnersRuns,
-      twoOwnersMs: this.twoOwnersMs,
       twoOwners: Object.fromEntries(
         [...this.twoOwners]
           .sort(([a], [b]) => a.localeCompare(b))
@@ -93,14 +73,15 @@ export class Totals {
             { runs, ms, replay: this.replay(example) },
           ]),
       ),
+      /** Mean work per node and run. */
       perNode: workPerNode(this.work, this.nodes),
     }
   }
 
   /** The result does not depend on the order in which the workers answer. */
   private addTwoOwners(plan: Plan, { twoOwnersMs, twoOwners = {} }: Answer): void {
-    this.twoOwnersMs += twoOwnersMs
-    if (twoOwnersMs > 0) this.twoOwnersRuns += 1
+    this.counts.twoOwnersMs += twoOwnersMs
+    if (twoOwnersMs > 0) this.counts.twoOwnersRuns += 1
     for (const [exemption, forMs] of Object.entries(twoOwners)) {
       const { runs, ms, example } = this.twoOwners.get(exemption) ?? { runs: 0, ms: 0, example: plan }
       const first = plan.seed < example.seed ? plan : example

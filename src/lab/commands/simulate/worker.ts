@@ -1,5 +1,4 @@
 /** A worker thread of `skein simulate`: runs a plan, posts the result, and shrinks the plan if it failed. */
-import type { WorkCounters } from '../../../membership/work-counts.js'
 import type { Plan } from '../../sim/plan/plan.js'
 import { type RunResult, runPlan } from '../../sim/run-plan.js'
 import { type RunOutcome, shrink } from '../../sim/shrink.js'
@@ -20,20 +19,9 @@ export interface Finding {
   readonly detail: string
 }
 
-export interface Answer {
-  readonly steps: number
-  readonly virtualMs: number
-  readonly survivors: number
-  readonly clusters: number
-  readonly twoClustersMs: number
-  readonly work: WorkCounters
-  readonly nodesStarted: number
-  readonly skippedFaults: readonly string[]
-  /** Time during which a rule relied on an exemption. `excuses` breaks it down by reason. */
-  readonly excusedMs: number
+/** A `RunResult` as plain data, without its empty maps. */
+export interface Answer extends Omit<RunResult, 'plan' | 'violation' | 'excuses' | 'twoOwners'> {
   readonly excuses?: Readonly<Record<string, number>>
-  /** Time during which a unit or lock had two owners. `twoOwners` breaks it down by exemption. */
-  readonly twoOwnersMs: number
   readonly twoOwners?: Readonly<Record<string, number>>
   readonly finding?: Finding
 }
@@ -63,33 +51,11 @@ serveJobs<Job, WorkerMessage>(async ({ plan, known, mayShrink }, post) => {
   post({ type: 'smaller', smaller: smaller === plan ? undefined : shrunk })
 })
 
-function answerOf(
-  {
-    steps,
-    virtualMs,
-    survivors,
-    clusters,
-    excusedMs,
-    excuses,
-    twoOwnersMs,
-    twoOwners,
-    twoClustersMs,
-    work,
-    nodesStarted,
-    skippedFaults,
-  }: RunResult,
-  finding: Finding | undefined,
-): Answer {
+function answerOf(result: RunResult, finding: Finding | undefined): Answer {
+  const { plan, violation, excuses, twoOwnersMs, twoOwners, ...figures } = result
   return {
-    steps,
-    virtualMs: Math.round(virtualMs),
-    survivors,
-    clusters,
-    twoClustersMs,
-    work,
-    nodesStarted,
-    skippedFaults,
-    excusedMs,
+    ...figures,
+    virtualMs: Math.round(figures.virtualMs),
     ...(excuses.size === 0 ? {} : { excuses: Object.fromEntries(excuses) }),
     twoOwnersMs,
     ...(twoOwners.size === 0 ? {} : { twoOwners: Object.fromEntries(twoOwners) }),

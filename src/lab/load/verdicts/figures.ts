@@ -29,13 +29,11 @@ const CALLS: Readonly<Record<Exclude<keyof CallFigures, 'why'>, true>> = {
   ...{ p50Ms: true, p90Ms: true, p99Ms: true, p999Ms: true, maxMs: true },
 }
 const COSTS: Readonly<Record<Exclude<keyof Costs, 'busiestNode' | 'traffic'>, true>> = {
-  ...{
-    cpuMsPerNodeSecond: true,
-    rssKiBPerNode: true,
-    bytesPerNodeSecond: true,
-    fdsPerNode: true,
-    loopLagP99Ms: true,
-  },
+  cpuMsPerNodeSecond: true,
+  rssKiBPerNode: true,
+  bytesPerNodeSecond: true,
+  fdsPerNode: true,
+  loopLagP99Ms: true,
 }
 const UNITS: Readonly<Record<keyof UnitFigures, true>> = {
   ...{ units: true, starts: true, ownersMax: true, twoOwnersMs: true, ownerlessMs: true },

@@ -152,3 +152,8 @@ export function growthSentences({ nodes, exponents, fastestType }: Growth): stri
   }
   return sentences
 }
+
+export function whyText({ why, duplicates, disordered }: CallFigures): string {
+  const others = Object.entries({ duplicates, disordered }).filter(([, count]) => count > 0)
+  return countsText({ ...why, ...Object.fromEntries(others) })
+}

@@ -2,6 +2,8 @@
  * Aggregates the calls of all processes by flow and time slot. A call that never ends anywhere counts as
  * lost.
  */
+
+import { groupBy } from '../../report/group.js'
 import type { CallFigures, Phases, Second, UserFigures } from '../result.js'
 import { type Flow, isOneWay, TIMEOUT_MS } from './flows.js'
 import { type Calls, noCalls, SLOT_MS, slotOf } from './journal.js'
@@ -106,11 +108,11 @@ export class CallStats {
       noticedMs: new Set(affected.map(({ slot }) => slot)).size * SLOT_MS,
       ...phasesOf(all),
       flows: Object.fromEntries(
-        groups(all, ({ flow }) => flow)
+        [...groupBy(all, ({ flow }) => flow)]
           .sort(([a], [b]) => a.localeCompare(b, 'en'))
           .map(([name, calls]) => [name, phasesOf(calls)]),
       ),
-      seconds: groups(all, ({ slot }) => Math.floor((slot - from) / SLOTS_A_SECOND))
+      seconds: [...groupBy(all, ({ slot }) => Math.floor((slot - from) / SLOTS_A_SECOND))]
         .map(([second, calls]) => secondOf(second, this.sumOf(calls, SLOTS_A_SECOND)))
         .sort((a, b) => a.second - b.second),
       duringMs: (to - from) * SLOT_MS,
@@ -188,14 +190,4 @@ function secondOf(second: number, { calls, late, failed, lost, p50Ms, p99Ms }: C
 
 function total(counts: Readonly<Record<string, number>>): number {
   return Object.values(counts).reduce((sum, count) => sum + count, 0)
-}
-
-function groups<K>(all: readonly Counted[], keyOf: (calls: Counted) => K): [K, Counted[]][] {
-  const grouped = new Map<K, Counted[]>()
-  for (const calls of all) {
-    const key = keyOf(calls)
-    if (!grouped.has(key)) grouped.set(key, [])
-    grouped.get(key)!.push(calls)
-  }
-  return [...grouped]
 }

@@ -1,6 +1,6 @@
 /** Reruns a plan and draws its space-time diagram. */
 import type { Plan } from '../plan/plan.js'
-import { type Violation, violationOf } from '../rules/rule.js'
+import { violationOf } from '../rules/rule.js'
 import { Run } from '../run-plan.js'
 import { drawDiagram } from './draw.js'
 import { Recorder, type Recording, type Span } from './recording.js'
@@ -19,12 +19,7 @@ export async function record(plan: Plan): Promise<Recording> {
   const run = new Run(plan)
   const recorder = new Recorder(run)
   run.watch(recorder)
-  let violation: Violation | undefined
-  try {
-    await run.go()
-  } catch (error) {
-    violation = violationOf(error)
-  }
+  const violation = await run.go().then(() => undefined, violationOf)
   const { strategy, stableAfterMs, aggregation } = plan.settings
   return recorder.finish(
     `seed ${plan.seed}, ${plan.nodes} nodes, ${strategy} after ${stableAfterMs / 1000} s, ${aggregation}`,

@@ -3,7 +3,7 @@
  * them. So reachability is never stable. The faults spare a quorum, whose progress `rules/pace.ts` checks.
  */
 import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
-import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
+import { type Fault, type FaultKind, PLAN_DEFAULTS, type Plan, type PlanSettings } from './plan.js'
 import { NEEDS_FIRST_NODE } from './staggered.js'
 import type { PlanOptions } from './swarm.js'
 import { variationsOf } from './variations.js'
@@ -20,11 +20,11 @@ const STEP_MS = 8000
 /** The ways in which a host goes. It vanishes silently if it is both cut off and killed. */
 const DEPARTURES: readonly (readonly FaultKind[])[] = [['crash'], ['cut', 'crash'], ['cut'], ['leave']]
 
-export function drawChurn({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions, defaults: PlanSettings): Plan {
+export function drawChurn({ seed, nodesMin, nodesMax, faultsMs }: PlanOptions): Plan {
   const random = createRandom(seed ^ SALT)
   const nodes = randomInteger(random, nodesMin, nodesMax)
   const settings: PlanSettings = {
-    ...defaults,
+    ...PLAN_DEFAULTS,
     engine: variationsOf(seed).engine,
     strategy: pick(random, ['keepMajority', 'keepMajority', 'keepOldest', 'keepReferee'] as const),
     stableAfterMs: pick(random, [7000, 10_000, 20_000]),

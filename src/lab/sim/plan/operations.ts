@@ -6,7 +6,7 @@
 
 import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
 import { STABLE_AFTER_MS } from '../../../membership/downing/timing.js'
-import type { Fault, FaultKind, Plan, PlanSettings } from './plan.js'
+import { type Fault, type FaultKind, PLAN_DEFAULTS, type Plan, type PlanSettings } from './plan.js'
 import type { PlanOptions } from './swarm.js'
 import { variationsOf } from './variations.js'
 
@@ -24,12 +24,12 @@ const EXTERNAL_STORES = [
   { sharedStore: true },
 ] as const
 
-export function drawOperations(options: PlanOptions, defaults: PlanSettings): Plan {
+export function drawOperations(options: PlanOptions): Plan {
   const { seed, nodesMin, nodesMax, faultsMs } = options
   const random = createRandom(seed ^ SALT)
   const nodes = randomInteger(random, nodesMin, nodesMax)
   const stores = seed % EXTERNAL_EVERY === 0 ? pick(random, EXTERNAL_STORES) : undefined
-  const settings = { ...defaults, ...drawSettings(random, nodes), ...stores, ...variationsOf(seed) }
+  const settings = { ...PLAN_DEFAULTS, ...drawSettings(random, nodes), ...stores, ...variationsOf(seed) }
   return {
     seed,
     nodes,
@@ -45,12 +45,12 @@ export function drawOperations(options: PlanOptions, defaults: PlanSettings): Pl
  * The scenario `defaults`: the same episodes and partitions, for nodes that set no option but `dataDir`. In a
  * third of the seeds, some are gateways. No seed loses its disk, so nothing excuses a second owner.
  */
-export function drawWithProductDefaults(options: PlanOptions, defaults: PlanSettings): Plan {
+export function drawWithProductDefaults(options: PlanOptions): Plan {
   const { seed, nodesMin, nodesMax, faultsMs } = options
   const random = createRandom(~seed ^ SALT)
   const nodes = randomInteger(random, nodesMin, nodesMax)
   const settings: PlanSettings = {
-    ...defaults,
+    ...PLAN_DEFAULTS,
     engine: variationsOf(seed).engine,
     stableAfterMs: STABLE_AFTER_MS,
     explicitDownAll: false,

@@ -5,7 +5,7 @@
  */
 import type { DowningName } from '../../../membership/downing/by-name.js'
 import type { AggregationPolicy } from '../../../membership/model/settings.js'
-import type { SizeThresholds } from '../../../membership/model/size-thresholds.js'
+import { SIZE_THRESHOLDS, type SizeThresholds } from '../../../membership/model/size-thresholds.js'
 import type { EngineKind } from '../../../transport/memory/memory-network.js'
 
 export interface Plan {
@@ -97,6 +97,50 @@ export interface PlanSettings extends SizeThresholds {
   readonly otherCenters: number
   /** Extra latency between zones and between data centres. */
   readonly distanceMs: number
+}
+
+/**
+ * The settings that a plan omits, and towards which failing plans are shrunk. Saved plans depend on these values,
+ * so they never change. Some differ from the defaults of `joinCluster`: see docs/lab/simulator.md.
+ */
+export const PLAN_DEFAULTS: PlanSettings = {
+  engine: 'typescript',
+  strategy: 'keepMajority',
+  stableAfterMs: 5000,
+  downAllWhenUnstableMs: 4000,
+  explicitDownAll: true,
+  explicitDownAllHosts: 0,
+  aggregation: 'quorum',
+  observersMax: 10,
+  latencyMinMs: 0.1,
+  latencyMaxMs: 5,
+  driftPpmMax: 0,
+  minMembers: 1,
+  weaklyUpAfterMs: 7000,
+  maxLoopStallMs: 30_000,
+  joinTimeoutMs: 30_000,
+  tombstoneKeepMs: 7_200_000,
+  restartAfterMs: 3000,
+  rejoin: false,
+  loopback: false,
+  seeds: 3,
+  seedOrder: 'same',
+  dataDir: 'kept',
+  gatewayEvery: 0,
+  foundAloneAfterMs: 120_000,
+  arbiter: false,
+  failoverAfterMs: 0,
+  clockErrorMaxMs: 0,
+  shards: 0,
+  locks: false,
+  discards: false,
+  exits: false,
+  isolation: false,
+  sharedStore: false,
+  zones: 0,
+  otherCenters: 0,
+  distanceMs: 0,
+  ...SIZE_THRESHOLDS,
 }
 
 /** The order of the seed list: the same everywhere, each seed with itself first, or shuffled per node. */

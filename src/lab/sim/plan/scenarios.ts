@@ -1,7 +1,6 @@
 /** The named scenarios, each of which generates a plan from a seed. */
 
 import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
-import { SIZE_THRESHOLDS } from '../../../membership/model/size-thresholds.js'
 import { nativeAvailable } from '../../../transport/native/load.js'
 import { drawAmbush } from './ambush.js'
 import { withBusyLoop, withSlowness, withSlownessAndFaults } from './busy-loops.js'
@@ -9,7 +8,7 @@ import { drawChurn } from './churn.js'
 import { fault } from './incidents.js'
 import { withLowThresholds, withoutQuorumRule } from './modes.js'
 import { drawOperations, drawWithProductDefaults } from './operations.js'
-import type { Fault, Plan, PlanSettings } from './plan.js'
+import { type Fault, PLAN_DEFAULTS, type Plan } from './plan.js'
 import { withAuthorityFaults } from './recovery-faults.js'
 import { drawStaggered } from './staggered.js'
 import { drawSwarm, type PlanOptions } from './swarm.js'
@@ -22,49 +21,7 @@ export interface Scenario {
   readonly draw: (options: PlanOptions) => Plan
 }
 
-/**
- * The settings that a plan omits, and towards which failing plans are shrunk. Saved plans depend on these values,
- * so they never change. Some differ from the defaults of `joinCluster`: see docs/lab/simulator.md.
- */
-export const PLAN_DEFAULTS: PlanSettings = {
-  engine: 'typescript',
-  strategy: 'keepMajority',
-  stableAfterMs: 5000,
-  downAllWhenUnstableMs: 4000,
-  explicitDownAll: true,
-  explicitDownAllHosts: 0,
-  aggregation: 'quorum',
-  observersMax: 10,
-  latencyMinMs: 0.1,
-  latencyMaxMs: 5,
-  driftPpmMax: 0,
-  minMembers: 1,
-  weaklyUpAfterMs: 7000,
-  maxLoopStallMs: 30_000,
-  joinTimeoutMs: 30_000,
-  tombstoneKeepMs: 7_200_000,
-  restartAfterMs: 3000,
-  rejoin: false,
-  loopback: false,
-  seeds: 3,
-  seedOrder: 'same',
-  dataDir: 'kept',
-  gatewayEvery: 0,
-  foundAloneAfterMs: 120_000,
-  arbiter: false,
-  failoverAfterMs: 0,
-  clockErrorMaxMs: 0,
-  shards: 0,
-  locks: false,
-  discards: false,
-  exits: false,
-  isolation: false,
-  sharedStore: false,
-  zones: 0,
-  otherCenters: 0,
-  distanceMs: 0,
-  ...SIZE_THRESHOLDS,
-}
+export { PLAN_DEFAULTS }
 
 /** Separates the plan's random stream from that of its run. */
 const SALT = 0xca1a
@@ -86,7 +43,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   operations: {
     description:
       'deploys, crash loops, scale-in, a busy coordinator, bad disks and lost stores, under G1 to G4',
-    draw: (options) => drawOperations(options, PLAN_DEFAULTS),
+    draw: drawOperations,
   },
   gateways: {
     description:
@@ -99,20 +56,20 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   defaults: {
     description: 'operations and partitions with no option but dataDir, sometimes beside gateways',
-    draw: (options) => drawWithProductDefaults(options, PLAN_DEFAULTS),
+    draw: drawWithProductDefaults,
   },
   busy: {
     description:
       'default settings; any loops block for up to 20 s, links are slow, and nothing may abort or move',
     draw: (options) =>
       withSlowness({
-        ...drawWithProductDefaults({ ...options, faultsMs: 0 }, PLAN_DEFAULTS),
+        ...drawWithProductDefaults({ ...options, faultsMs: 0 }),
         faultsMs: options.faultsMs,
       }),
   },
   'busy-with-faults': {
     description: 'the same slowness beside the faults of defaults, with one-way cuts',
-    draw: (options) => withSlownessAndFaults(drawWithProductDefaults(options, PLAN_DEFAULTS)),
+    draw: (options) => withSlownessAndFaults(drawWithProductDefaults(options)),
   },
   thresholds: {
     description: 'a swarm that runs the code of large clusters; every third seed has units',
@@ -128,7 +85,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   },
   staggered: {
     description: 'two or three crashes and pauses at random distances, beside a healthy quorum',
-    draw: (options) => drawStaggered(options, PLAN_DEFAULTS),
+    draw: drawStaggered,
   },
   quiet: scenario('a cluster forms, and nothing happens', () => []),
   partition: scenario('every 90 s a network partition of 20 to 45 s', (random, nodes, faultsMs) =>
@@ -164,7 +121,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
   }),
   'sustained-churn': {
     description: 'failures, leaves and joins that overlap, at intervals around stableAfterMs',
-    draw: (options) => drawChurn(options, PLAN_DEFAULTS),
+    draw: drawChurn,
   },
   mixed: {
     description: 'swarm, operations and sustained-churn in turn, with some hosts that take only full steps',
@@ -190,7 +147,7 @@ export const SCENARIOS: Readonly<Record<string, Scenario>> = {
 
 function drawMixable(options: PlanOptions): Plan {
   if (options.seed % 3 === 0) return drawSwarm(options)
-  return (options.seed % 3 === 1 ? drawOperations : drawChurn)(options, PLAN_DEFAULTS)
+  return (options.seed % 3 === 1 ? drawOperations : drawChurn)(options)
 }
 
 function drawUnits(options: PlanOptions): Plan {
@@ -223,7 +180,6 @@ function every(gapMs: number, untilMs: number, make: (atMs: number, i: number) =
 
 function drawWithGateways(options: PlanOptions): Plan {
   const kind = options.seed % 3
-  const plan =
-    kind === 0 ? drawSwarm(options) : kind === 1 ? drawUnits(options) : drawOperations(options, PLAN_DEFAULTS)
+  const plan = kind === 0 ? drawSwarm(options) : kind === 1 ? drawUnits(options) : drawOperations(options)
   return { ...plan, settings: { ...plan.settings, dataDir: 'kept', gatewayEvery: 2 } }
 }

@@ -4,7 +4,7 @@
  */
 
 import { createRandom, pick, randomInteger } from '../../../base/time/random.js'
-import type { Fault, Plan, PlanSettings } from './plan.js'
+import { type Fault, PLAN_DEFAULTS, type Plan, type PlanSettings } from './plan.js'
 import type { PlanOptions } from './swarm.js'
 
 /** Separates the plan's random stream from that of its run. */
@@ -21,13 +21,13 @@ export const NEEDS_FIRST_NODE: Partial<Record<PlanSettings['strategy'], boolean>
   leaseMajority: true,
 }
 
-export function drawStaggered(options: PlanOptions, defaults: PlanSettings): Plan {
+export function drawStaggered(options: PlanOptions): Plan {
   const { seed, nodesMin, nodesMax, faultsMs } = options
   const random = createRandom(seed ^ SALT)
   const nodes = randomInteger(random, nodesMin, nodesMax)
   const strategies = Object.keys(NEEDS_FIRST_NODE) as PlanSettings['strategy'][]
   const settings: PlanSettings = {
-    ...defaults,
+    ...PLAN_DEFAULTS,
     strategy: random() < 0.4 ? 'keepMajority' : pick(random, strategies),
     stableAfterMs: pick(random, [7000, 10_000, 20_000, 20_000]),
     explicitDownAll: false,

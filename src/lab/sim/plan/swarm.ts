@@ -2,11 +2,11 @@
 
 import { createRandom, pick, type Random, randomInteger } from '../../../base/time/random.js'
 import { DOWNING_NAMES } from '../../../membership/downing/by-name.js'
-import { SIZE_THRESHOLDS } from '../../../membership/model/size-thresholds.js'
 import { drawIncidents } from './incidents.js'
 import {
   type Fault,
   type FaultKind,
+  PLAN_DEFAULTS,
   PLAN_LIMITS,
   type Plan,
   type PlanSettings,
@@ -76,15 +76,12 @@ function drawStrategy(random: Random): PlanSettings['strategy'] {
 
 export function drawSettings(random: Random, nodes: number): PlanSettings {
   return {
-    engine: 'typescript',
+    ...PLAN_DEFAULTS,
     strategy: drawStrategy(random),
     stableAfterMs: pick(random, [3000, 5000, 10_000]),
     downAllWhenUnstableMs: pick(random, [0, 4000, 8000]),
-    explicitDownAll: true,
-    explicitDownAllHosts: 0,
     aggregation: pick(random, ['quorum', 'quorum', 'any'] as const),
     observersMax: pick(random, [2, 4, 10]),
-    latencyMinMs: 0.1,
     latencyMaxMs: pick(random, [0.5, 5, 50, 200]),
     driftPpmMax: pick(random, [0, 200, 10_000]),
     minMembers: randomInteger(random, 1, nodes),
@@ -96,25 +93,11 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
     ]),
     restartAfterMs: pick(random, [0, 3000]),
     rejoin: random() < 0.5,
-    loopback: false,
     seeds: randomInteger(random, 1, PLAN_LIMITS.seedsMax),
     seedOrder: pick(random, SEED_ORDERS),
     dataDir: dataDirAt(random()),
-    gatewayEvery: 0,
     foundAloneAfterMs: pick(random, [0, 120_000]),
-    arbiter: false,
-    failoverAfterMs: 0,
     clockErrorMaxMs: pick(random, [0, 0, 60_000, 6 * 3_600_000]),
-    shards: 0,
-    locks: false,
-    discards: false,
-    exits: false,
-    isolation: false,
-    sharedStore: false,
-    zones: 0,
-    otherCenters: 0,
-    distanceMs: 0,
-    ...SIZE_THRESHOLDS,
   }
 }
 

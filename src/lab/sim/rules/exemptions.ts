@@ -22,31 +22,15 @@ export class Exemptions {
   /** How long the run has relied on each exemption. */
   readonly usedMs = new Map<Exemption, number>()
   /** Members that an operator has downed. */
-  private readonly downedByOperator = new Set<Uid>()
+  readonly downedByOperator = new Set<Uid>()
   /** Members that were removed while they still considered themselves up. */
-  private readonly removedWhileUp = new Set<Uid>()
+  readonly removedWhileUp = new Set<Uid>()
   /** For each founder, the founders of the clusters that its earlier incarnations were in. */
-  private readonly earlierFounders = new Map<SimNode, readonly SimNode[]>()
+  readonly earlierFounders = new Map<SimNode, readonly SimNode[]>()
   /** Nodes that founded a cluster while another existed. */
-  private readonly founderExemptions = new Map<SimNode, Exemption>()
+  readonly founderExemptions = new Map<SimNode, Exemption>()
 
   constructor(private readonly settings: Pick<PlanSettings, 'strategy'>) {}
-
-  noteDownCommand(uid: Uid): void {
-    this.downedByOperator.add(uid)
-  }
-
-  noteUnaware(uid: Uid): void {
-    this.removedWhileUp.add(uid)
-  }
-
-  notePast(founder: SimNode, earlier: readonly SimNode[]): void {
-    this.earlierFounders.set(founder, earlier)
-  }
-
-  noteFounder(node: SimNode, exemption: Exemption): void {
-    this.founderExemptions.set(node, exemption)
-  }
 
   /** The exemption, if any, that allows these two to be in separate clusters. */
   of(a: Member, b: Member): Exemption | undefined {

@@ -40,7 +40,7 @@ export class NewcomersComeIn implements Rule {
     const connectedMinMs = 0.8 * this.settings.joinTimeoutMs
     const availableSeed = this.sim.running.find(
       (member) =>
-        this.isSeed(member) &&
+        this.sim.isSeed(member) &&
         isUp(member) &&
         this.truth.has(node, member.uid, 'sound', connectedMinMs) &&
         !hasPredecessor(member.state, node) &&
@@ -71,10 +71,6 @@ export class NewcomersComeIn implements Rule {
       ({ uid, status }) =>
         uid === seed.uid || status === 'down' || this.truth.of(seed, uid).standing === 'sound',
     )
-  }
-
-  private isSeed({ address }: SimNode): boolean {
-    return this.sim.seeds.some((seed) => sameAddress(seed, address))
   }
 }
 

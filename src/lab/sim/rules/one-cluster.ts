@@ -6,6 +6,7 @@
  */
 import { type Address, sameAddress, type Uid } from '../../../base/address.js'
 import type { SimulatedFleet } from '../fleet.js'
+import { connectedGroups } from '../known-addresses.js'
 import type { PlanSettings } from '../plan/plan.js'
 import type { SimNode, Simulation } from '../simulation.js'
 import { isAwake, type Truth } from '../truth.js'
@@ -45,14 +46,14 @@ export class OneCluster implements Rule {
     for (const effect of effects)
       if (effect.type === 'terminate' && effect.reason === 'yielded')
         this.checkYield(node, effect.next?.seeds ?? [])
-    for (const input of inputs) if (input.type === 'down') this.exemptions.noteDownCommand(input.uid)
+    for (const input of inputs) if (input.type === 'down') this.exemptions.downedByOperator.add(input.uid)
     if (before.members.length === 0 && after.members.length > 0) this.recordEntry(node, inputs)
     for (const event of events) {
       if (event.type === 'clusterFounded') this.recordFounding(node)
       // Under `manual`, reusing a member's nodeId counts as an operator's decision to down it.
       const ends = event.type === 'memberDowned' || event.type === 'memberRemoved'
       if (ends && event.reason === 'replaced' && this.settings.strategy === 'manual')
-        this.exemptions.noteDownCommand(event.member.uid)
+        this.exemptions.downedByOperator.add(event.member.uid)
       if (event.type === 'memberRemoved' && event.cause === 'downed')
         this.checkRemoval(node, event.member.uid)
     }
@@ -135,21 +136,13 @@ export class OneCluster implements Rule {
     const members = this.sim.running.filter(
       (node) => isAwake(node) && (isUp(node) || node.state.self.status === 'exiting'),
     )
-    const clusters: SimNode[][] = []
-    for (const node of members) {
-      const known = clusters.filter((nodes) =>
-        nodes.some((other) => listsAsMember(node, other) || listsAsMember(other, node)),
-      )
-      const rest = clusters.filter((nodes) => !known.includes(nodes))
-      clusters.splice(0, clusters.length, ...rest, [...known.flat(), node])
-    }
-    return clusters
+    return connectedGroups(members, listsAsMember)
   }
 
   private exemptionOf(cluster: readonly SimNode[], other: readonly SimNode[]): Exemption | undefined {
     for (const a of cluster) {
       for (const b of other) {
-        const exemption = this.exemptions.of(this.memberOf(a), this.memberOf(b))
+        const exemption = this.exemptionOfPair(a, b)
         if (exemption !== undefined) return exemption
       }
     }
@@ -181,12 +174,12 @@ export class OneCluster implements Rule {
     const earlier = this.sim.nodes.filter(
       (other) => other !== node && other.nodeId === node.nodeId && other.state.self.upNumber > 0,
     )
-    this.exemptions.notePast(
+    this.exemptions.earlierFounders.set(
       node,
       earlier.map((other) => this.founderOf(other)),
     )
     if (this.sim.running.some((other) => other !== node && other.state.members.length > 0))
-      this.exemptions.noteFounder(node, 'secondCluster')
+      this.exemptions.founderExemptions.set(node, 'secondCluster')
   }
 
   /** Checks that two clusters do not yield to each other. */
@@ -196,7 +189,7 @@ export class OneCluster implements Rule {
     const [own, otherFounder] = [this.founderOf(node), this.founderOf(other)]
     this.yielded.set(own, otherFounder)
     // After mutual removal, each side can only estimate the size of the other.
-    const exemption = this.exemptions.of(this.memberOf(node), this.memberOf(other))
+    const exemption = this.exemptionOfPair(node, other)
     const mayMiscount = exemption === 'unsafeAutoDown' || exemption === 'order'
     if (
       own !== otherFounder &&
@@ -214,7 +207,7 @@ export class OneCluster implements Rule {
     const removed = this.removed.get(node) ?? new Set<Uid>()
     this.removed.set(node, removed.add(uid))
     const other = this.sim.running.find((one) => one.uid === uid)
-    if (other !== undefined && isUp(other)) this.exemptions.noteUnaware(uid)
+    if (other !== undefined && isUp(other)) this.exemptions.removedWhileUp.add(uid)
     if (other === undefined || this.removed.get(other)?.has(node.uid) !== true) return
     if (this.reliesOn(this.exemptionOfPair(node, other))) return
     throw new Violation(

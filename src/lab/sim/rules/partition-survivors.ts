@@ -75,8 +75,6 @@ const SPREAD_MS = 5000
 
 export class OneSideGoesOn implements Rule {
   readonly name = 'oneSideGoesOn'
-  /** Partitions that lasted long enough to be checked. */
-  checked = 0
   /**
    * The partition to check once the strategy has had time to decide. Any change of a node or link resets it.
    */
@@ -100,7 +98,6 @@ export class OneSideGoesOn implements Rule {
     this.claim = undefined
     const winners = SURVIVORS[strategy](claim)
     if (winners === undefined) return
-    this.checked += 1
     for (const part of claim.parts) {
       for (const node of part) {
         const survives = node.ended === undefined && node.state.self.status !== 'down'

@@ -1,5 +1,4 @@
 /** Selects the rules for a plan with units, and checks at the end that every unit runs and can be located. */
-import { sameAddress } from '../../../base/address.js'
 import type { AuthorityRecord } from '../../../services/authority/protocol/record.js'
 import { ownerOf, UNIT_PREFIX } from '../../../services/units/delivery/locate.js'
 import { hasOneClock } from '../plan/plan.js'
@@ -104,7 +103,7 @@ export class UnitRules {
     // U2: a disk was downed before the first history, and has not returned.
     const isAway = ({ nodeId }: SimNode) => !members.some(({ member }) => member.node.nodeId === nodeId)
     if (areVotersDurable && sim.downing.isEnough === undefined && sim.nodes.some(isAway)) return true
-    return !members.some(({ member }) => sim.seeds.some((seed) => sameAddress(seed, member.node.address)))
+    return !members.some(({ member }) => sim.isSeed(member.node))
   }
 
   private problem(): string | undefined {

@@ -248,18 +248,13 @@ export class SimProcess {
 // Connects a simulated process to the arbiter and the shared snapshot store, under the plan's access faults.
 
 function connectArbiter(process: SimProcess): Arbiter | undefined {
-  return process.all.arbiter?.connect(() => travel(process, 'arbiter'))
+  return process.all.arbiter?.connect(roundTripsTo(process, 'arbiter'))
 }
 
 function connectStore(process: SimProcess): SnapshotStore | undefined {
   const { plan, objects } = process.all
   if (!plan.settings.sharedStore) return undefined
-  const roundTrip = async <T>(operation: () => T): Promise<T> => {
-    await travel(process, 'store')
-    const result = operation()
-    await travel(process, 'store')
-    return result
-  }
+  const roundTrip = roundTripsTo(process, 'store')
   const store: ObjectStore = {
     get: (key) => roundTrip(() => objects.get(key)),
     put: (key, bytes, { ifMatch, ifNoneMatch }) =>
@@ -272,6 +267,15 @@ function connectStore(process: SimProcess): SnapshotStore | undefined {
     delete: (key) => roundTrip(() => void objects.delete(key)),
   }
   return new FencedStore(new ObjectBackend(store, ''), () => {})
+}
+
+function roundTripsTo(process: SimProcess, server: 'arbiter' | 'store') {
+  return async <T>(operation: () => T): Promise<T> => {
+    await travel(process, server)
+    const result = operation()
+    await travel(process, server)
+    return result
+  }
 }
 
 /** Carries a request or a response, so a write can take effect although it fails. */

@@ -181,14 +181,8 @@ class SimulatedArbiter {
   private stored: { readonly revision: string; readonly value: string } | undefined
   private writes = 0
 
-  /** `travel` delays a request or a response, and waits while the calling process is paused. */
-  connect(travel: () => Promise<void>): Arbiter {
-    const roundTrip = async <T>(operation: () => T): Promise<T> => {
-      await travel()
-      const result = operation()
-      await travel()
-      return result
-    }
+  /** `roundTrip` delays the request and the response, and waits while the calling process is paused. */
+  connect(roundTrip: <T>(operation: () => T) => Promise<T>): Arbiter {
     return {
       description: 'the simulated arbiter',
       read: () => roundTrip(() => this.stored),

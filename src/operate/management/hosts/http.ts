@@ -173,7 +173,8 @@ export class HttpHost implements Host {
     response: ServerResponse,
     reply: Reply | Promise<Reply>,
   ): Promise<void> {
-    const { status, headers, body } = reply instanceof Promise ? await this.#awaitReply(reply) : reply
+    const { status, headers, body } =
+      reply instanceof Promise ? await reply.catch((error) => this.#router.fault(error)) : reply
     this.#contain(message.socket, () => {
       // Close the connection instead of reading an unwanted body.
       if (!message.complete && hasBody(message)) response.shouldKeepAlive = false
@@ -182,14 +183,6 @@ export class HttpHost implements Host {
       response.writeHead(status, headers)
       response.end(body)
     })
-  }
-
-  async #awaitReply(reply: Promise<Reply>): Promise<Reply> {
-    try {
-      return await reply
-    } catch (error) {
-      return this.#router.fault(error)
-    }
   }
 
   #readBody(message: IncomingMessage, response: ServerResponse, wanted: BodyWanted): void {
@@ -367,84 +360,78 @@ function endSoon(connection: Writable, farewellMs: number): void {
 }
 
 export class WebSocketSubscriber implements WritableSubscriber {
-  readonly subscription: Subscription
   readonly medium: Medium
-  readonly #client: ws.WebSocket
-  /** Event frames bypass the `ws` client, which would frame them again for each subscriber. */
-  readonly #socket: Socket
-  readonly #limits: ManagementLimits
-  #unansweredPings = 0
+  private unansweredPings = 0
 
-  constructor(subscription: Subscription, client: ws.WebSocket, socket: Socket, limits: ManagementLimits) {
-    this.#limits = limits
+  constructor(
+    readonly subscription: Subscription,
+    private readonly client: ws.WebSocket,
+    /** Event frames bypass the `ws` client, which would frame them again for each subscriber. */
+    private readonly socket: Socket,
+    private readonly limits: ManagementLimits,
+  ) {
     this.medium = subscription.medium === 'webSocketLines' ? webSocketLines : webSockets
-    this.subscription = subscription
-    this.#client = client
-    this.#socket = socket
     client.on('pong', () => {
-      this.#unansweredPings = 0
+      this.unansweredPings = 0
     })
   }
 
   begin(snapshot: string): void {
-    this.#client.send(snapshot)
+    this.client.send(snapshot)
   }
 
   write(frames: Buffer): void {
     // Nothing may follow a close frame.
-    if (this.#client.readyState === this.#client.OPEN) this.#socket.write(frames)
+    if (this.client.readyState === this.client.OPEN) this.socket.write(frames)
   }
 
   backlogBytes(): number {
-    return this.#socket.writableLength
+    return this.socket.writableLength
   }
 
   beat(): void {
-    if (this.#unansweredPings >= this.#limits.unansweredPingsMax) this.#client.terminate()
-    else this.#client.ping()
-    this.#unansweredPings += 1
+    if (this.unansweredPings >= this.limits.unansweredPingsMax) this.client.terminate()
+    else this.client.ping()
+    this.unansweredPings += 1
   }
 
   end(code: number, reason: string): void {
-    this.#client.close(code, reason)
-    endSoon(this.#socket, this.#limits.farewellMs)
+    this.client.close(code, reason)
+    endSoon(this.socket, this.limits.farewellMs)
   }
 }
 
 export class StreamSubscriber implements WritableSubscriber {
-  readonly subscription: Subscription
   readonly medium = eventStreams
-  readonly #response: ServerResponse
-  readonly #farewellMs: number
 
-  constructor(subscription: Subscription, response: ServerResponse, farewellMs: number) {
-    this.#farewellMs = farewellMs
-    this.subscription = subscription
-    this.#response = response
-  }
+  constructor(
+    readonly subscription: Subscription,
+    private readonly response: ServerResponse,
+    private readonly farewellMs: number,
+  ) {}
 
   begin(snapshot: string): void {
-    this.#response.write(asStream(snapshot))
+    this.response.write(asStream(snapshot))
   }
 
   write(bytes: Buffer | string, onSent?: () => void): void {
     // Node.js would send in the next tick, but the application may exit as soon as it gets `closed`.
-    this.#response.cork()
-    this.#response.write(bytes, onSent)
-    this.#response.uncork()
+    this.response.cork()
+    this.response.write(bytes, onSent)
+    this.response.uncork()
   }
 
   backlogBytes(): number {
-    return this.#response.writableLength
+    return this.response.writableLength
   }
 
   beat(): void {
-    this.#response.write(KEEP_ALIVE)
+    this.response.write(KEEP_ALIVE)
   }
 
   end(code: number, reason: string): void {
     // A server that closes destroys the connection of an ended response at once, with its backlog.
-    this.write(endOfStream(code, reason), () => this.#response.end())
-    endSoon(this.#response, this.#farewellMs)
+    this.write(endOfStream(code, reason), () => this.response.end())
+    endSoon(this.response, this.farewellMs)
   }
 }

@@ -227,26 +227,20 @@ export class UwsHost implements Host {
  * responding or registering `onAborted`.
  */
 class Answer {
-  readonly response: UwsResponse
   withBody = true
-  #isPending = true
+  /** False once the response is sent or the client has disconnected. */
+  isPending = true
   onAborted = (): void => {}
 
-  constructor(response: UwsResponse) {
-    this.response = response
+  constructor(readonly response: UwsResponse) {
     response.onAborted(() => {
-      this.#isPending = false
+      this.isPending = false
       this.onAborted()
     })
   }
 
-  /** False once the response is sent or the client has disconnected. */
-  get isPending(): boolean {
-    return this.#isPending
-  }
-
   send({ status, headers, body }: Reply, closes = false): void {
-    if (!this.#isPending) return
+    if (!this.isPending) return
     const { response } = this
     response.cork(() => {
       response.writeStatus(statusLine(status))
@@ -257,13 +251,13 @@ class Answer {
       // Close after HEAD. Older versions of uWebSockets.js would drop the connection at its next request.
       else response.endWithoutBody(Buffer.byteLength(body), true)
     })
-    this.#isPending = false
+    this.isPending = false
   }
 
   /** Closes the connection after an error, because the response may be partly written. */
   abort(): void {
-    if (!this.#isPending) return
-    this.#isPending = false
+    if (!this.isPending) return
+    this.isPending = false
     this.response.close()
   }
 }
@@ -320,38 +314,34 @@ const BACKPRESSURE = 0
 const FRAME_HEADER_BYTES_MAX = 10
 
 class UwsWebSocketSubscriber implements Subscriber {
-  readonly subscription: Subscription
-  readonly medium: Medium
-  readonly #client: UwsWebSocket
-  readonly #setting: UwsSetting
-  #isOpen = true
-  #pendingClose:
+  private isOpen = true
+  private pendingClose:
     | { readonly code: number; readonly reason: string; readonly timer: NodeJS.Timeout }
     | undefined
 
-  constructor(subscription: Subscription, medium: Medium, client: UwsWebSocket, setting: UwsSetting) {
-    this.subscription = subscription
-    this.medium = medium
-    this.#client = client
-    this.#setting = setting
-  }
+  constructor(
+    readonly subscription: Subscription,
+    readonly medium: Medium,
+    private readonly client: UwsWebSocket,
+    private readonly setting: UwsSetting,
+  ) {}
 
   begin(snapshot: string): void {
-    if (this.medium !== webSocketLines) this.#client.subscribe(topicOf(this.subscription))
-    this.#client.send(snapshot)
+    if (this.medium !== webSocketLines) this.client.subscribe(topicOf(this.subscription))
+    this.client.send(snapshot)
   }
 
   send(message: Uint8Array): void {
-    if (this.#client.send(message) !== BACKPRESSURE || message.length < CORK_BYTES) return
+    if (this.client.send(message) !== BACKPRESSURE || message.length < CORK_BYTES) return
     // Before September 2023, uWebSockets.js buffered only the header of a large message if the socket was
     // full, which corrupts the stream.
     if (this.backlogBytes() > FRAME_HEADER_BYTES_MAX) return
-    this.#setting.boundary.note(new Error('uWebSockets.js may have lost a message to a slow client'))
-    this.#client.close()
+    this.setting.boundary.note(new Error('uWebSockets.js may have lost a message to a slow client'))
+    this.client.close()
   }
 
   backlogBytes(): number {
-    return this.#isOpen ? this.#client.getBufferedAmount() : 0
+    return this.isOpen ? this.client.getBufferedAmount() : 0
   }
 
   /** uWebSockets.js sends pings automatically. */
@@ -359,24 +349,24 @@ class UwsWebSocketSubscriber implements Subscriber {
 
   /** Drains the backlog first, with a timeout, because a connection cannot be force-closed after `end`. */
   end(code: number, reason: string): void {
-    if (!this.#isOpen || this.#pendingClose !== undefined) return
-    const { limits, boundary } = this.#setting
-    const timer = setTimeout(() => boundary.contain(() => this.#client.close()), limits.farewellMs).unref()
-    this.#pendingClose = { code, reason, timer }
-    this.#client.ping()
-    if (this.medium !== webSocketLines) this.#client.unsubscribe(topicOf(this.subscription))
+    if (!this.isOpen || this.pendingClose !== undefined) return
+    const { limits, boundary } = this.setting
+    const timer = setTimeout(() => boundary.contain(() => this.client.close()), limits.farewellMs).unref()
+    this.pendingClose = { code, reason, timer }
+    this.client.ping()
+    if (this.medium !== webSocketLines) this.client.unsubscribe(topicOf(this.subscription))
     this.drained()
   }
 
   drained(): void {
-    if (!this.#isOpen || this.#pendingClose === undefined || this.backlogBytes() > 0) return
-    const { code, reason } = this.#pendingClose
-    this.#client.end(code, reason)
+    if (!this.isOpen || this.pendingClose === undefined || this.backlogBytes() > 0) return
+    const { code, reason } = this.pendingClose
+    this.client.end(code, reason)
   }
 
   closed(): void {
-    this.#isOpen = false
-    clearTimeout(this.#pendingClose?.timer)
+    this.isOpen = false
+    clearTimeout(this.pendingClose?.timer)
   }
 }
 

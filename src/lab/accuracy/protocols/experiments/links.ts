@@ -10,29 +10,27 @@ const MINUTE_MS = 60 * SECOND_MS
  * Models intercontinental links. Each pair has outages like those measured between JAIST and EPFL
  * (Hayashibara 2004): 814 in a week, mostly of 0.1 s and up to 109 s.
  */
-export function wideArea(quick: boolean): Experiment[] {
-  return [
-    {
-      scenario: 'S2',
-      size: 30,
-      runs: runsOf(quick),
-      levels: ['link', 'node', 'cluster'],
-      happen: (testbed, random) => {
-        testbed.delay({ minMs: 60, maxMs: 75 })
-        const meanGapMs = (7 * 24 * 60 * MINUTE_MS) / 814
-        for (let a = 0; a < testbed.size; a++)
-          for (let b = 0; b < a; b++) {
-            const next = (): void => {
-              const forMs = outageMs(random)
-              cutPair(testbed, a, b, forMs)
-              testbed.clock.schedule(forMs - Math.log(1 - random()) * meanGapMs, next)
-            }
-            testbed.clock.schedule(-Math.log(1 - random()) * meanGapMs, next)
+export function wideArea(quick: boolean): Experiment {
+  return {
+    scenario: 'S2',
+    size: 30,
+    runs: runsOf(quick),
+    levels: ['link', 'node', 'cluster'],
+    happen: (testbed, random) => {
+      testbed.delay({ minMs: 60, maxMs: 75 })
+      const meanGapMs = (7 * 24 * 60 * MINUTE_MS) / 814
+      for (let a = 0; a < testbed.size; a++)
+        for (let b = 0; b < a; b++) {
+          const next = (): void => {
+            const forMs = outageMs(random)
+            cutPair(testbed, a, b, forMs)
+            testbed.clock.schedule(forMs - Math.log(1 - random()) * meanGapMs, next)
           }
-        testbed.clock.runFor((quick ? 0.5 : 7) * MINUTE_MS)
-      },
+          testbed.clock.schedule(-Math.log(1 - random()) * meanGapMs, next)
+        }
+      testbed.clock.runFor((quick ? 0.5 : 7) * MINUTE_MS)
     },
-  ]
+  }
 }
 
 /** Draws from a Pareto distribution with shape 0.57, truncated at 1093 intervals of 100 ms. */

@@ -44,27 +44,25 @@ export function senderStalls(quick: boolean): Experiment[] {
  * Pauses 10% of the nodes for up to 10 s, twice a minute. Suspecting them is not a false positive, but their
  * suspicions of healthy nodes are.
  */
-export function observerStalls(quick: boolean): Experiment[] {
-  return [
-    {
-      scenario: 'S6',
-      size: quick ? 30 : 100,
-      runs: runsOf(quick),
-      parts: quick ? [] : ['ownPauses', 'sharedLateness'],
-      levels: ['link', 'node', 'cluster'],
-      happen: (testbed, random) => {
-        for (let node = 0; node < testbed.size; node += 10) {
-          testbed.meter.impair(node)
-          const next = (): void => {
-            testbed.freeze(node, 10 * SECOND_MS * random())
-            testbed.clock.schedule(30 * SECOND_MS, next)
-          }
-          testbed.clock.schedule(30 * SECOND_MS * random(), next)
+export function observerStalls(quick: boolean): Experiment {
+  return {
+    scenario: 'S6',
+    size: quick ? 30 : 100,
+    runs: runsOf(quick),
+    parts: quick ? [] : ['ownPauses', 'sharedLateness'],
+    levels: ['link', 'node', 'cluster'],
+    happen: (testbed, random) => {
+      for (let node = 0; node < testbed.size; node += 10) {
+        testbed.meter.impair(node)
+        const next = (): void => {
+          testbed.freeze(node, 10 * SECOND_MS * random())
+          testbed.clock.schedule(30 * SECOND_MS, next)
         }
-        testbed.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
-      },
+        testbed.clock.schedule(30 * SECOND_MS * random(), next)
+      }
+      testbed.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
     },
-  ]
+  }
 }
 
 /**
@@ -97,64 +95,58 @@ export function starvation(quick: boolean): Experiment[] {
 }
 
 /** Pauses the 20 nodes of one host together for up to 3 s, then runs them for the same time. */
-export function overloadedHost(quick: boolean): Experiment[] {
-  return [
-    {
-      scenario: 'S8',
-      size: quick ? 50 : 100,
-      runs: runsOf(quick),
-      parts: quick ? [] : ['localHealth'],
-      levels: ['link', 'node', 'cluster'],
-      happen: (testbed, random) => {
-        const next = (): void => {
-          const forMs = 3 * SECOND_MS * random()
-          for (let node = 0; node < 20; node++) testbed.freeze(node, forMs)
-          testbed.clock.schedule(2 * forMs, next)
-        }
-        next()
-        testbed.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
-      },
+export function overloadedHost(quick: boolean): Experiment {
+  return {
+    scenario: 'S8',
+    size: quick ? 50 : 100,
+    runs: runsOf(quick),
+    parts: quick ? [] : ['localHealth'],
+    levels: ['link', 'node', 'cluster'],
+    happen: (testbed, random) => {
+      const next = (): void => {
+        const forMs = 3 * SECOND_MS * random()
+        for (let node = 0; node < 20; node++) testbed.freeze(node, forMs)
+        testbed.clock.schedule(2 * forMs, next)
+      }
+      next()
+      testbed.clock.runFor((quick ? 0.5 : 1.5) * MINUTE_MS)
     },
-  ]
+  }
 }
 
 /** Advances monotonic clocks by 1 s to 1 h. No protocol reads the wall clock. */
-export function jumpingClocks(quick: boolean): Experiment[] {
-  return [
-    {
-      scenario: 'S13',
-      size: quick ? 30 : 50,
-      runs: runsOf(quick),
-      levels: ['link', 'node', 'cluster'],
-      happen: (testbed, random) => {
-        for (let jump = 0; jump < (quick ? 10 : 20); jump++) {
-          testbed.jumpClock(Math.floor(random() * testbed.size), SECOND_MS * 3600 ** random())
-          testbed.clock.runFor(5 * SECOND_MS * random())
-        }
-        testbed.clock.runFor(20 * SECOND_MS)
-      },
+export function jumpingClocks(quick: boolean): Experiment {
+  return {
+    scenario: 'S13',
+    size: quick ? 30 : 50,
+    runs: runsOf(quick),
+    levels: ['link', 'node', 'cluster'],
+    happen: (testbed, random) => {
+      for (let jump = 0; jump < (quick ? 10 : 20); jump++) {
+        testbed.jumpClock(Math.floor(random() * testbed.size), SECOND_MS * 3600 ** random())
+        testbed.clock.runFor(5 * SECOND_MS * random())
+      }
+      testbed.clock.runFor(20 * SECOND_MS)
     },
-  ]
+  }
 }
 
 /** Blocks an event loop permanently while the native thread keeps running. The node counts as failed. */
-export function deadLoops(quick: boolean): Experiment[] {
-  return [
-    {
-      scenario: 'S18',
-      aim: 'fast',
-      size: 30,
-      runs: runsOf(quick),
-      levels: ['node', 'cluster'],
-      happen: (testbed) => {
-        for (const node of quick ? [5] : [5, 15]) {
-          testbed.meter.markFailed(node)
-          testbed.blockLoop(node, Number.MAX_SAFE_INTEGER)
-          testbed.clock.runFor(40 * SECOND_MS)
-        }
-      },
+export function deadLoops(quick: boolean): Experiment {
+  return {
+    scenario: 'S18',
+    aim: 'fast',
+    size: 30,
+    runs: runsOf(quick),
+    levels: ['node', 'cluster'],
+    happen: (testbed) => {
+      for (const node of quick ? [5] : [5, 15]) {
+        testbed.meter.markFailed(node)
+        testbed.blockLoop(node, Number.MAX_SAFE_INTEGER)
+        testbed.clock.runFor(40 * SECOND_MS)
+      }
     },
-  ]
+  }
 }
 
 function repeat(testbed: Testbed, everyMs: number, run: () => void): void {

@@ -3,10 +3,10 @@
  * `body.html`, which `main.ts` fills.
  */
 import * as Plot from '@observablehq/plot'
+import { groupBy } from '../../../report/group.js'
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { AccuracyResult } from '../../result.js'
 import { timeText } from '../../summary/format.js'
-import { groupBy } from '../../summary/group.js'
 import { conditionsText, type Panel, panelsOf } from '../../summary/panel.js'
 import { settingShown } from '../../summary/standing.js'
 import { drawAtRate } from './at-rate.js'

@@ -1,5 +1,6 @@
 /** Builds the report sections on protocols: rankings, CPU starvation and ablations. */
 import * as Plot from '@observablehq/plot'
+import { groupBy } from '../../../report/group.js'
 import type { Case, Drawing } from '../../../report/page/drawing.js'
 import type { AccuracyResult } from '../../result.js'
 import { detectionMs, rateShown } from '../../summary/curve.js'
@@ -11,7 +12,6 @@ import {
   timeText,
   wordsOf,
 } from '../../summary/format.js'
-import { groupBy } from '../../summary/group.js'
 import { conditionsText, type Panel, panelsOf, type Series, widestViews } from '../../summary/panel.js'
 import { atHealthy, pool } from '../../summary/pool.js'
 import { atBudget, bestAtBudget, winnerOf } from '../../summary/standing.js'

@@ -1,7 +1,7 @@
 /** Draws one dot plot per metric, with a row per scenario and a marker per detector. */
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../operate/page/element.js'
-import { groupBy } from '../../summary/group.js'
+import { groupBy } from '../../../report/group.js'
 import { horizontalAxis, type LogAxis, logAxis } from './axes.js'
 import { classOf, styleOf } from './series.js'
 

@@ -1,5 +1,6 @@
 /** Step 8: a node closes and counts connections that send invalid data, and is otherwise unaffected. */
 import { connect } from 'node:net'
+import { isDeepStrictEqual } from 'node:util'
 import { wallClockMs } from '../../../../cli/agent-lines.js'
 import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '../../../../transport/limits.js'
 import type { BadInputReason } from '../../../../transport/transport.js'
@@ -38,7 +39,7 @@ export async function stray(ctx: DemoContext): Promise<void> {
   )
   summary.stray = counted
   must(
-    sameCounts(counted, expected),
+    isDeepStrictEqual(counted, expected),
     `counted ${JSON.stringify(counted)} instead of ${JSON.stringify(expected)}`,
   )
   mustNotHaveEmitted(
@@ -58,7 +59,7 @@ function straysFor({ clusterName }: DemoContext, target: DemoAgent): Stray[] {
   return [
     {
       what: 'an HTTP request',
-      bytes: ascii('GET / HTTP/1.1\r\nHost: skein\r\n\r\n'),
+      bytes: Buffer.from('GET / HTTP/1.1\r\nHost: skein\r\n\r\n'),
       reason: 'frameTooLarge',
       hangsUp: false,
     },
@@ -82,10 +83,6 @@ function straysFor({ clusterName }: DemoContext, target: DemoAgent): Stray[] {
       hangsUp: false,
     },
   ]
-}
-
-function ascii(text: string): Uint8Array {
-  return new TextEncoder().encode(text)
 }
 
 /** A frame of plausible length whose content means nothing. */
@@ -148,9 +145,4 @@ function badInput(counters: Readonly<Record<string, number>>): Record<string, nu
 function difference(after: Record<string, number>, before: Record<string, number>): Record<string, number> {
   const entries = Object.entries(after).map(([name, count]) => [name, count - (before[name] ?? 0)] as const)
   return Object.fromEntries(entries.filter(([, count]) => count !== 0))
-}
-
-function sameCounts(a: Record<string, number>, b: Record<string, number>): boolean {
-  const names = new Set([...Object.keys(a), ...Object.keys(b)])
-  return [...names].every((name) => a[name] === b[name])
 }

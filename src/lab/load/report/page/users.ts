@@ -7,7 +7,7 @@ import { element } from '../../../../operate/page/element.js'
 import { timeText } from '../../../../operate/page/format.js'
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { CallFigures, Downed, LoadResult, UserFigures } from '../../result.js'
-import { countsText, impactText, namesText } from '../../verdicts/format.js'
+import { countsText, impactText, namesText, whyText } from '../../verdicts/format.js'
 import { numbers, table } from './table.js'
 import { eventMarks } from './timeline.js'
 
@@ -151,11 +151,6 @@ export function callsTables(results: readonly LoadResult[]): HTMLElement[] {
       ? calls
       : [...calls, element('p', { class: 'remarks' }, remarks.join(' '))]
   })
-}
-
-function whyText({ why, duplicates, disordered }: CallFigures): string {
-  const others = Object.entries({ duplicates, disordered }).filter(([, count]) => count > 0)
-  return countsText({ ...why, ...Object.fromEntries(others) })
 }
 
 export function downedTables(results: readonly LoadResult[]): HTMLElement[] {

@@ -68,7 +68,7 @@ export class HistoriesHaveReasons implements ServiceRule {
     const { sim, plan, byUid, areVotersDurable } = this.processes
     const isDiskLost = plan.settings.dataDir === 'lost' || sim.nodes.some(({ hasLostDisk }) => hasLostDisk)
     if (!areVotersDurable || isDiskLost) return false
-    const seeds = sim.nodes.filter(({ address }) => sim.seeds.some((seed) => sameAddress(seed, address)))
+    const seeds = sim.nodes.filter((node) => sim.isSeed(node))
     return seeds.every(({ uid }) => byUid.get(uid)?.disk.votes.some((vote) => vote.atMs < atMs))
   }
 
