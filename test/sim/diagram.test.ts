@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { diagramOf, record } from '../../src/lab/sim/diagram/diagram.js'
 import { drawDiagram } from '../../src/lab/sim/diagram/draw.js'
 import type { Recording } from '../../src/lab/sim/diagram/recording.js'
-import type { Plan } from '../../src/lab/sim/plan/plan.js'
+import { FAULT_KINDS, type FaultKind, type Plan } from '../../src/lab/sim/plan/plan.js'
 import { drawSwarm } from '../../src/lab/sim/plan/swarm.js'
 
 const { settings } = drawSwarm({ seed: 1, nodesMin: 5, nodesMax: 5, faultsMs: 1 })
@@ -37,6 +37,9 @@ const RECORDING: Recording = {
   violation: { atMs: 1500, rule: 'oneHolder', detail: 'first line\nsecond line' },
 }
 
+/** The part of the diagram for a wide screen. */
+const wide = (recording: Recording) => drawDiagram(recording, { fromMs: 0, toMs: 2000 }).split('</svg>')[0]!
+
 describe('space-time diagram', () => {
   it('records the partition, the views, the decision and the terminations', async () => {
     const { lives, faults, acts } = await record(PARTITION)
@@ -56,19 +59,27 @@ describe('space-time diagram', () => {
     expect(acts.filter((act) => act.kind === 'decision').map((act) => act.what)).toContain('downUnreachable')
   })
 
-  it.each([
-    'crash',
-    'move',
-    'restart',
-    'leave',
-    'pause',
-    'block',
-    'clockJump',
-    'dateAhead',
-    'dateBack',
-  ] as const)('does not draw %s of one node as a fault between two sides', async (kind) => {
-    const faults = [{ kind, atMs: 8000, forMs: 1000, nodes: [2], others: [] }]
-    expect(await diagramOf({ ...PARTITION, nodes: 2, faults, faultsMs: 10_000 })).not.toContain('the rest')
+  it('marks every kind of fault, and gives sides only to those of the network', async () => {
+    const kinds = Object.keys(FAULT_KINDS) as FaultKind[]
+    const faults = kinds.map((kind, i) => ({ kind, atMs: 8000 + i, forMs: 100, nodes: [2], others: [] }))
+    const svg = await diagramOf(
+      { ...PARTITION, nodes: 2, faults, faultsMs: 10_000 },
+      { fromMs: 0, toMs: 20_000 },
+    )
+    const labels = [...svg.matchAll(/>(\w+)\*?: n2( . the rest)?</g)]
+    // A crash before a write needs a write.
+    expect(kinds.filter((kind) => !labels.some(([, name]) => name === kind))).toEqual(['crashBeforeSync'])
+    expect(new Set(labels.flatMap(([, kind, sides]) => (sides ? kind : [])))).toEqual(
+      new Set(['cut', 'deaf', 'loss', 'lossIn', 'slow', 'flap', 'clog', 'reset']),
+    )
+    expect(svg).toContain('>diskFull*: n2<')
+  })
+
+  it('gives the time of a fault before the window', () => {
+    const faults = [{ fault: PARTITION.faults[1]!, fromMs: 200, toMs: 300 }]
+    expect(drawDiagram({ ...RECORDING, faults }, { fromMs: 1000, toMs: 2000 })).toContain(
+      'pause at 0.2 s: n3',
+    )
   })
 
   it('is a self-contained, deterministic document with a lane per node', async () => {
@@ -81,7 +92,7 @@ describe('space-time diagram', () => {
   })
 
   it('scales each band by the share of nodes with that view', () => {
-    const svg = drawDiagram(RECORDING, { fromMs: 0, toMs: 2000 })
+    const svg = wide(RECORDING)
     const heights = [
       ...svg.matchAll(/<path class="(up|reachable|unreachable)" d="M[\d.]+ [\d.]+H[\d.]+v([\d.]+)/g),
     ]
@@ -100,7 +111,7 @@ describe('space-time diagram', () => {
       const fault = { ...PARTITION.faults[0]!, nodes: Array.from({ length }, (_, i) => i + 1) }
       return [0, 400, 1990].map((fromMs) => ({ fault, fromMs, toMs: fromMs + 10 }))
     })
-    const svg = drawDiagram({ ...RECORDING, acts, faults }, { fromMs: 0, toMs: 2000 })
+    const svg = wide({ ...RECORDING, acts, faults })
     const labels = [...svg.matchAll(/class="label halo" x="(\d+)" y="(\d+)">(.*?)</g)].map(
       ([, x, y, text]) => ({ left: Number(x), right: Number(x) + 6 * text!.length, y: Number(y) }),
     )
@@ -116,6 +127,6 @@ describe('space-time diagram', () => {
     const svg = drawDiagram(RECORDING, { fromMs: 0, toMs: 2000 })
     expect(svg).toContain('oneHolder at 1.5 s: first line</text>')
     expect(svg).toContain('a &lt; b &amp; &quot;c&quot;')
-    expect(svg).toMatch(/<line class="violation" x1="969" x2="969"/)
+    expect(svg).toMatch(/<line class="violation" x1="957.5" x2="957.5"/)
   })
 })

@@ -26,7 +26,10 @@ const LINK_FAULTS: Readonly<Partial<Record<Fault['kind'], LinkFault>>> = {
 }
 
 /** These faults affect only traffic from `others` to `nodes`. */
-const ONE_WAY: ReadonlySet<Fault['kind']> = new Set(['deaf', 'lossIn'])
+export const ONE_WAY: ReadonlySet<Fault['kind']> = new Set(['deaf', 'lossIn'])
+
+/** Whether `nodes` and `others` of the fault are two sides of the network. */
+export const hasSides = ({ kind }: Fault): boolean => kind in LINK_FAULTS || kind === 'reset'
 
 export type DiskFault = 'diskFull' | 'diskHang'
 
@@ -48,13 +51,11 @@ export class Injector {
   readonly fleet: SimulatedFleet
   private readonly links = new LinkFaults()
   private readonly awaitingEvent = new Set<Fault>()
-  /** Faults in progress, with the affected nodes and the start time. */
-  private readonly active = new Map<
-    Fault,
-    { readonly affected: readonly SimNode[]; readonly sinceMs: number }
-  >()
-  private readonly begun = new Set<Fault>()
-  private readonly skipReasons = new Map<Fault, string>()
+  /** Faults in progress, with the affected nodes. */
+  private readonly active = new Map<Fault, readonly SimNode[]>()
+  /** When each fault began and ended. The end is Infinity while it lasts. */
+  readonly begun = new Map<Fault, { readonly fromMs: number; toMs: number }>()
+  readonly skipReasons = new Map<Fault, string>()
   private readonly deploys: Deploy[] = []
   private isOver = false
 
@@ -93,11 +94,6 @@ export class Injector {
     this.fleet.ending(node, ending)
   }
 
-  /** The faults in progress. */
-  get holding(): readonly Fault[] {
-    return [...this.active.keys()]
-  }
-
   /** Faults that did not happen as written, each with the reason. Complete after `healAll`. */
   get skipped(): readonly string[] {
     return this.plan.faults.flatMap((fault, i) => {
@@ -129,14 +125,14 @@ export class Injector {
 
   /** The fault of the disk of the node's host, if any. */
   diskFaultOf({ nodeId }: SimNode): DiskFault | undefined {
-    for (const [{ kind }, { affected }] of this.active)
+    for (const [{ kind }, affected] of this.active)
       if (isDiskFault(kind) && affected.some((node) => node.nodeId === nodeId)) return kind
     return undefined
   }
 
   /** The faults between the node's host and the arbiter or the shared store. */
   accessFaultsOf({ nodeId }: SimNode): readonly Fault['kind'][] {
-    return [...this.active].flatMap(([{ kind }, { affected }]) =>
+    return [...this.active].flatMap(([{ kind }, affected]) =>
       kind in ACCESS_FAULTS && affected.some((node) => node.nodeId === nodeId) ? kind : [],
     )
   }
@@ -179,7 +175,8 @@ export class Injector {
 
   private begin(fault: Fault): void {
     if (this.isOver || this.begun.has(fault)) return
-    this.begun.add(fault)
+    const span = { fromMs: this.sim.nowMs, toMs: this.sim.nowMs }
+    this.begun.set(fault, span)
     const nodes = this.fleet.newest(fault.nodes)
     const reason = this.warningAtStart(fault)
     if (reason !== undefined) this.skipReasons.set(fault, reason)
@@ -188,7 +185,8 @@ export class Injector {
     if (fault.kind === 'join') for (const number of fault.nodes) this.fleet.start(number)
     if (fault.kind === 'reset') this.reset(fault)
     if (DEPLOYS.has(fault.kind)) this.deploy(fault)
-    if (isLinkFault || affected.length > 0) this.active.set(fault, { affected, sinceMs: this.sim.nowMs })
+    if (isLinkFault || affected.length > 0) this.active.set(fault, affected)
+    if (this.active.has(fault)) span.toMs = Number.POSITIVE_INFINITY
     if (isLinkFault) this.reapplyLinkFaults()
     this.changed()
     if (fault.forMs > 0) this.sim.clock.schedule(fault.forMs, () => this.end(fault))
@@ -264,9 +262,10 @@ export class Injector {
   }
 
   private end(fault: Fault): void {
-    const affected = this.active.get(fault)?.affected
+    const affected = this.active.get(fault)
     if (affected === undefined) return
     this.active.delete(fault)
+    this.begun.get(fault)!.toMs = this.sim.nowMs
     for (const node of affected) this.undo(fault, node)
     if (fault.kind in LINK_FAULTS) this.reapplyLinkFaults()
     this.changed()
@@ -290,14 +289,14 @@ export class Injector {
     const { sim } = this
     sim.network.healAll()
     this.links.clear()
-    for (const [fault, { sinceMs }] of this.active) {
+    for (const fault of this.active.keys()) {
       const what = LINK_FAULTS[fault.kind]
       if (what === undefined) continue
       const [nodes, others] = this.sides(fault)
       if (nodes.length > 0 && others.length > 0) this.skipReasons.delete(fault)
       for (const a of nodes) {
         for (const b of others) {
-          this.applyToLink(fault, a, b, sim.nowMs - sinceMs)
+          this.applyToLink(fault, a, b, sim.nowMs - this.begun.get(fault)!.fromMs)
           this.links.add(b, a, what)
           if (!ONE_WAY.has(fault.kind)) this.links.add(a, b, what)
         }

@@ -6,7 +6,7 @@ import type { DowningStrategy } from '../../membership/model/downing-strategy.js
 import { MACHINE_DEFAULTS } from '../../membership/model/settings.js'
 import type { WorkCounters } from '../../membership/work-counts.js'
 import { Injector } from './injector.js'
-import { type Fault, hasDisk, type Plan, type PlanSettings } from './plan/plan.js'
+import { hasDisk, type Plan, type PlanSettings } from './plan/plan.js'
 import { LeavingIsNoFault } from './rules/departures.js'
 import { DecidesOnTruth, EndsHaveCauses, QuietBeforeDowning, ReplacesOnlyTheGone } from './rules/downing.js'
 import type { Exemption } from './rules/exemptions.js'
@@ -147,11 +147,6 @@ export class Run {
   watch(watcher: Rule): void {
     this.rules.unshift(watcher)
     this.sim.rules.unshift(watcher)
-  }
-
-  /** The faults in progress. */
-  get faults(): readonly Fault[] {
-    return this.injector.holding
   }
 
   async go(): Promise<void> {

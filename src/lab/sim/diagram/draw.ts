@@ -1,11 +1,13 @@
 /** Draws a recording as a self-contained SVG, with time from left to right and a lane per node. */
 import type { Uid } from '../../../base/address.js'
-import type { Fault } from '../plan/plan.js'
-import type { Act, Life, PeerView, Recording, Span } from './recording.js'
+import { hasSides, ONE_WAY } from '../injector.js'
+import type { Act, Injected, Life, PeerView, Recording, Span } from './recording.js'
 
-/** The horizontal extent of the lanes. */
-const LEFT = 96
-const RIGHT = 1260
+/** The widths of the two layouts. The style shows the one that fits the screen. */
+const WIDTHS = { wide: 1280, narrow: 390 }
+/** The left end of the lanes, and the margin of all other content. */
+const LEFT = 50
+const MARGIN = 10
 
 /** One row, with incarnations of one node that do not overlap in time. */
 interface Lane {
@@ -15,13 +17,17 @@ interface Lane {
 
 /** Diagram layout: assigns incarnations to lanes, and maps time to x coordinates. */
 class Scale {
-  constructor(readonly window: Span) {}
+  constructor(
+    readonly window: Span,
+    /** The right end of the lanes. */
+    readonly right: number,
+  ) {}
 
   /** Clamped to the window. */
   x(atMs: number): number {
     const { fromMs, toMs } = this.window
     const part = (Math.min(Math.max(atMs, fromMs), toMs) - fromMs) / (toMs - fromMs)
-    return Math.round((LEFT + part * (RIGHT - LEFT)) * 10) / 10
+    return Math.round((LEFT + part * (this.right - LEFT)) * 10) / 10
   }
 
   shows({ fromMs, toMs }: Span): boolean {
@@ -55,60 +61,63 @@ function rowsOf(lanes: readonly Lane[]): ReadonlyMap<Uid, number> {
   return new Map(lanes.flatMap(({ lives }, row) => lives.map(({ uid }) => [uid, row] as const)))
 }
 
-const WIDTH = RIGHT + 20
 const FAULT_HEIGHT = 18
 /** The height of a lane without the rows of labels below it. */
 const LANE_HEIGHT = 44
 const LABEL_HEIGHT = 13
-const VIOLATION_LINE_HEIGHT = 16
+const LINE_HEIGHT = 16
+const TICK_WIDTH = 50
 const STATUS_HEIGHT = 16
 const REACH_HEIGHT = 12
 const STATUSES = ['up', 'leaving', 'exiting', 'weaklyUp', 'joining', 'down'] as const
 const REACHABILITIES = ['unreachable', 'stalled', 'reachable'] as const
-/** These faults are drawn in the node's own lane. */
-const IN_LANES: ReadonlySet<Fault['kind']> = new Set([
-  'crash',
-  'move',
-  'diskLoss',
-  'replace',
-  'crashBeforeSync',
-  'restart',
-  'pause',
-  'block',
-])
 
-export function drawDiagram(recording: Recording, window: Span): string {
-  const scale = new Scale({ fromMs: window.fromMs, toMs: Math.max(window.toMs, window.fromMs + 1) })
+export function drawDiagram(recording: Recording, { fromMs, toMs }: Span): string {
+  const window = { fromMs, toMs: Math.max(toMs, fromMs + 1) }
+  const layouts = Object.entries(WIDTHS).map(([name, width]) => {
+    const { parts, height } = layOut(recording, new Scale(window, width - 2 * MARGIN))
+    const start = `<svg class="${name}" viewBox="0 0 ${width} ${height}" preserveAspectRatio="xMinYMin">`
+    return { height, svg: [start, ...parts, '</svg>'].join('\n') }
+  })
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTHS.wide}" height="${layouts[0]!.height}" role="img">`,
+    `<title>${escapeText(recording.title)}</title>`,
+    style(layouts[1]!.height),
+    ...layouts.map(({ svg }) => svg),
+    '</svg>\n',
+  ].join('\n')
+}
+
+function layOut(recording: Recording, scale: Scale): { parts: string[]; height: number } {
   const lanes = lanesOf(recording, scale)
   const rows = rowsOf(lanes)
-  const shown = recording.faults.filter((f) => !IN_LANES.has(f.fault.kind) && scale.shows(f))
-  const faults = rowsOfLabels(shown.map((f) => faultLabel(f, scale)))
+  const shown = recording.faults.filter(({ fromMs }) => fromMs <= scale.window.toMs)
+  const faults = rowsOfLabels(
+    shown.map((fault) => faultLabel(fault, scale)),
+    scale,
+  )
   const acts = recording.acts.filter((a) => scale.shows({ fromMs: a.atMs, toMs: a.atMs }))
   const labels = lanes.map((lane, row) => {
     const own = acts.filter((act) => labelRowOf(act, rows) === row)
-    return rowsOfLabels(withoutRepeats(laneLabels(lane, own, scale)))
+    return rowsOfLabels(withoutRepeats(laneLabels(lane, own, scale)), scale)
   })
-  const violation = violationLines(recording)
-  const faultsTop = 44 + violation.length * VIOLATION_LINE_HEIGHT
+  const { title, violation } = recording
+  const broken =
+    violation && `${violation.rule} at ${round(violation.atMs / 1000)} s: ${violation.detail.split('\n')[0]}`
+  const heading = [...linesOf(title, 'head', scale), ...linesOf(broken ?? '', 'bad', scale)]
+  const faultsTop = 20 + heading.length * LINE_HEIGHT
   const top = faultsTop + faults.length * FAULT_HEIGHT + 26
   const tops = [top]
   for (const { length } of labels) tops.push(tops.at(-1)! + LANE_HEIGHT + length * LABEL_HEIGHT)
   const bottom = tops.at(-1)!
-  const height = bottom + 100
+  const key = legend(scale, bottom + 20)
   const y = (uid: Uid): number | undefined => {
     const row = rows.get(uid)
     return row === undefined ? undefined : tops[row]! + STATUS_HEIGHT + 6
   }
-  return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${WIDTH} ${height}" width="${WIDTH}" height="${height}" role="img">`,
-    `<title>${escapeText(recording.title)}</title>`,
-    STYLE,
-    `<text class="head" x="12" y="24">${escapeText(recording.title)}</text>`,
+  const parts = [
+    ...heading.map((draw, i) => draw(22 + i * LINE_HEIGHT)),
     ...axis(scale, top, bottom),
-    ...violation.map(
-      (line, i) =>
-        `<text class="bad" x="12" y="${46 + i * VIOLATION_LINE_HEIGHT}">${escapeText(line)}</text>`,
-    ),
     ...faults.flatMap((row, i) => row.map((label) => drawFault(label, faultsTop + i * FAULT_HEIGHT))),
     ...lanes.map((lane, i) => drawLane(lane, scale, tops[i]!)),
     ...acts.map((act) => drawAct(act, scale, y)),
@@ -118,15 +127,15 @@ export function drawDiagram(recording: Recording, window: Span): string {
         row.map((label) => drawLaneLabel(label, tops[lane]! + LANE_HEIGHT - 4 + i * LABEL_HEIGHT)),
       ),
     ),
-    legend(LEFT, bottom + 26),
-    '</svg>\n',
-  ].join('\n')
+    ...key.parts,
+  ]
+  return { parts, height: key.bottom }
 }
 
 function axis(scale: Scale, top: number, bottom: number): string[] {
   const { fromMs, toMs } = scale.window
   const steps = [100, 200, 500, 1000, 2000, 5000, 10_000, 30_000, 60_000, 300_000, 600_000, 3_600_000]
-  const step = steps.find((ms) => (toMs - fromMs) / ms <= 16) ?? 86_400_000
+  const step = steps.find((ms) => (toMs - fromMs) / ms <= (scale.right - LEFT) / TICK_WIDTH) ?? 86_400_000
   const lines: string[] = []
   for (let atMs = Math.ceil(fromMs / step) * step; atMs <= toMs; atMs += step) {
     const x = scale.x(atMs)
@@ -136,11 +145,13 @@ function axis(scale: Scale, top: number, bottom: number): string[] {
   return lines
 }
 
-function faultLabel({ fault, ...span }: Span & { fault: Fault }, scale: Scale): Label {
-  const nodes = fault.nodes.map((n) => `n${n}`).join(' ')
-  const others = fault.others.length === 0 ? 'the rest' : fault.others.map((n) => `n${n}`).join(' ')
-  const text = `${fault.kind}: ${nodes} ${fault.kind === 'deaf' ? '\u2190' : '|'} ${others}`
-  return { text, from: scale.x(span.fromMs), to: scale.x(span.toMs) }
+/** A fault that began before the window is at its left edge, with its time. */
+function faultLabel({ fault, fromMs, toMs, isSkipped }: Injected, scale: Scale): Label {
+  const [nodes, others] = [fault.nodes, fault.others].map((numbers) => numbers.map((n) => `n${n}`).join(' '))
+  const side = hasSides(fault) ? ` ${ONE_WAY.has(fault.kind) ? '\u2190' : '|'} ${others || 'the rest'}` : ''
+  const time = fromMs < scale.window.fromMs ? ` at ${round(fromMs / 1000)} s` : ''
+  const text = `${fault.kind}${isSkipped ? '*' : ''}${time}: ${nodes}${side}`
+  return { text, from: scale.x(fromMs), to: scale.x(toMs) }
 }
 
 function drawFault(label: Placed, top: number): string {
@@ -179,8 +190,8 @@ function drawLabel({ text, x }: Placed, y: number): string {
 
 function drawLane({ nodeId, lives }: Lane, scale: Scale, top: number): string {
   return [
-    `<text x="12" y="${top + 15}">${escapeText(nodeId)}</text>`,
-    `<text class="small" x="12" y="${top + 28}" opacity=".7">:${lives.map((life) => life.port).at(-1)}</text>`,
+    `<text x="${MARGIN}" y="${top + 15}">${escapeText(nodeId)}</text>`,
+    `<text class="small" x="${MARGIN}" y="${top + 28}" opacity=".7">:${lives.map((life) => life.port).at(-1)}</text>`,
     ...lives.map((life) => drawLife(life, scale, top)),
   ].join('\n')
 }
@@ -246,13 +257,11 @@ function drawAct(act: Act, scale: Scale, y: (uid: Uid) => number | undefined): s
   return `<g class="${act.kind} act">${lines.join('')}</g>`
 }
 
-/** Wraps the first line of the violation. Its font is 1.2 times as wide as a label's. */
-function violationLines({ violation }: Recording): string[] {
-  if (violation === undefined) return []
-  const { atMs, rule, detail } = violation
-  const columns = Math.floor((RIGHT - 12) / (1.2 * CHARACTER_WIDTH))
-  const text = `${rule} at ${round(atMs / 1000)} s: ${detail.split('\n')[0]}`
-  return text.match(new RegExp(`\\S.{0,${columns - 1}}(?= |$)|\\S{${columns}}`, 'g')) ?? []
+/** Wraps a text, and returns a function that draws each line at a height. A heading is 1.2 times as wide as a label. */
+function linesOf(text: string, kind: 'head' | 'bad' | 'label', scale: Scale): ((y: number) => string)[] {
+  const columns = Math.floor(scale.right / (kind === 'label' ? 1 : 1.2) / CHARACTER_WIDTH)
+  const lines = text.match(new RegExp(`\\S.{0,${columns - 1}}(?= |$)|\\S{${columns}}`, 'g')) ?? []
+  return lines.map((line) => (y) => `<text class="${kind}" x="${MARGIN}" y="${y}">${escapeText(line)}</text>`)
 }
 
 function drawViolation({ violation }: Recording, scale: Scale, top: number, bottom: number): string {
@@ -281,7 +290,6 @@ function escapeText(text: string): string {
 
 /** Labels use a monospace font, so that their width is known without a browser. */
 const CHARACTER_WIDTH = 6.1
-const CHARACTERS_MAX = Math.floor((RIGHT - LEFT) / CHARACTER_WIDTH) - 1
 const GAP = 4
 
 interface Label {
@@ -297,12 +305,13 @@ interface Placed extends Label {
 }
 
 /** A label goes into the first row with room for both its text and its extent. */
-function rowsOfLabels(labels: readonly Label[]): Placed[][] {
+function rowsOfLabels(labels: readonly Label[], scale: Scale): Placed[][] {
+  const lengthMax = Math.floor((scale.right - LEFT) / CHARACTER_WIDTH) - 1
   const rows: { readonly labels: Placed[]; until: number }[] = []
   const placed = labels.map(({ text: whole, from, to }) => {
-    const text = whole.length > CHARACTERS_MAX ? `${whole.slice(0, CHARACTERS_MAX - 1)}\u2026` : whole
+    const text = whole.length > lengthMax ? `${whole.slice(0, lengthMax - 1)}\u2026` : whole
     const width = text.length * CHARACTER_WIDTH
-    const x = Math.round(leftOfText(from, to, width))
+    const x = Math.round(leftOfText(from, to, width, scale.right))
     return { label: { text, from, to, x }, left: Math.min(from, x), right: Math.max(to, x + width) }
   })
   for (const { label, left, right } of placed.sort((a, b) => a.left - b.left)) {
@@ -315,9 +324,9 @@ function rowsOfLabels(labels: readonly Label[]): Placed[][] {
 }
 
 /** The text goes inside the extent, or else after it, or else before it. */
-function leftOfText(from: number, to: number, width: number): number {
+function leftOfText(from: number, to: number, width: number, right: number): number {
   if (from + GAP + width <= to) return from + GAP
-  return to + GAP + width <= RIGHT ? to + GAP : Math.max(LEFT, from - GAP - width)
+  return to + GAP + width <= right ? to + GAP : Math.max(LEFT, from - GAP - width)
 }
 
 /** Drops a label that would overlap an earlier one with the same text. */
@@ -356,14 +365,20 @@ function variables(mode: 0 | 1): string {
   return all.map(([name, modes]) => `--${name}:${modes[mode]}`).join(';')
 }
 
-const STYLE = `<style>
-svg{${variables(0)};background:var(--paper);font:12px system-ui,sans-serif;max-width:100%;height:auto}
+/**
+ * A phone lays a file out 980 px wide, and then shrinks it. As the source of an `<img>`, which has no scripting,
+ * the diagram cannot change its height, so it stays wide.
+ */
+const style = (narrowHeight: number) => `<style>
+svg{${variables(0)};background:var(--paper);font:12px system-ui,sans-serif;max-width:100%}
 @media(prefers-color-scheme:dark){svg{${variables(1)}}}
+.narrow{display:none}
+@media(max-width:999px) and (scripting:enabled){:root{height:${Math.ceil((100 * narrowHeight) / WIDTHS.narrow)}vw}.wide{display:none}.narrow{display:inline}}
 text{fill:var(--ink)}
-.small{font-size:10px}.head{font-size:15px;font-weight:600}
-.label{font:10px monospace}.bad{fill:var(--unreachable);font:600 12px monospace}.paper{fill:var(--paper)}.tick{stroke:var(--ink)}
+.small{font-size:10px}.head,.bad{font:600 12px monospace}
+.label{font:10px monospace}.bad{fill:var(--unreachable)}.paper{fill:var(--paper)}.tick{stroke:var(--ink)}
 .halo{stroke:var(--paper);stroke-width:3px;paint-order:stroke}
-.grid{stroke:var(--faint);stroke-width:1}.frame{fill:none;stroke:var(--faint)}
+.grid{stroke:var(--faint);stroke-width:1}
 .process{stroke:var(--ink);stroke-width:2}.end{stroke:var(--ink);stroke-width:2;fill:none}
 .halt{fill:url(#halted)}.fault{fill:url(#fault);stroke:var(--ink);stroke-width:.7}
 .leader{stroke:var(--up);fill:var(--up)}.decision{stroke:var(--unreachable);fill:var(--unreachable)}
@@ -381,32 +396,30 @@ ${Object.keys(COLOURS)
 <pattern id="fault" width="7" height="7" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><rect width="7" height="7" fill="var(--paper)"/><rect width="1" height="7" fill="var(--faint)"/></pattern>
 </defs>`
 
-const SWATCHES: readonly (readonly [Mark, string])[] = [
-  ['joining', 'joining'],
-  ['weaklyUp', 'weakly up'],
-  ['up', 'up'],
-  ['leaving', 'leaving'],
-  ['exiting', 'exiting'],
-  ['down', 'down'],
-  ['reachable', 'reachable'],
-  ['stalled', 'stalled'],
-  ['unreachable', 'unreachable'],
+/** Each mark is 16 units wide, and centred on the height 0. */
+const KEYS: readonly (readonly [text: string, mark: string])[] = [
+  ...Object.keys(COLOURS).map((name) => [name, `<path class="${name}" d="M0-6h16v12H0z"/>`] as const),
+  ['process starts and runs', '<path class="end" d="M1-4v8M1 0h15"/>'],
+  ['process or membership ends', '<path class="end" d="M4-4l8 8m0-8l-8 8"/>'],
+  ['paused or blocked', '<path class="halt" d="M0-3h16v6H0z"/>'],
+  ['injected fault', '<path class="fault" d="M0-6h16v12H0z"/>'],
+  ['leader acts on a node', '<g class="leader act"><path d="M8-7V3"/><circle cx="8" cy="3" r="2.5"/></g>'],
+  ['strategy decides', '<path class="decision act" d="M2 0l6-6l6 6l-6 6z"/>'],
+  ['operator acts', '<path class="operator act" d="M3 4l5-9l5 9z"/>'],
+  ['rule broken', '<path class="violation" d="M8-7V8"/>'],
 ]
+const LEGEND_NOTE =
+  'Each lane has a node and its port. Upper band: membership. Lower band: reachability. The height of a colour is the share of the other nodes that see that state. A dot marks the target of an act. A fault "a | b" affects both directions, and "a \u2190 b" only the traffic to a. A fault with * did less than planned.'
 
-/** Draws the legend, which is 64 units high. */
-function legend(left: number, top: number): string {
-  const swatches = SWATCHES.map(([mark, text], i) => {
-    const x = left + i * 104
-    return `<rect class="${mark}" x="${x}" y="${top}" width="16" height="12"/><text x="${x + 21}" y="${top + 10}">${text}</text>`
+function legend(scale: Scale, top: number): { parts: string[]; bottom: number } {
+  let [x, y] = [MARGIN, top]
+  const keys = KEYS.map(([text, mark]) => {
+    const width = 21 + text.length * CHARACTER_WIDTH
+    if (x + width > scale.right) [x, y] = [MARGIN, y + LINE_HEIGHT + 2]
+    const key = `<g transform="translate(${x} ${y})">${mark}<text class="label" x="21" y="4">${text}</text></g>`
+    x += Math.ceil(width) + 14
+    return key
   })
-  const y = top + 34
-  const lines = [
-    `<line class="process" x1="${left}" x2="${left + 16}" y1="${y}" y2="${y}"/><text x="${left + 21}" y="${y + 4}">process runs</text>`,
-    `<rect class="halt" x="${left + 104}" y="${y - 3}" width="16" height="6"/><text x="${left + 125}" y="${y + 4}">stands still</text>`,
-    `<g class="leader act" transform="translate(${left + 216} ${y})"><path d="M-8 0H4"/><circle cx="5" r="2.5"/></g><text x="${left + 229}" y="${y + 4}">leader acts</text>`,
-    `<g class="decision act" transform="translate(${left + 320} ${y})"><path d="M-5 0L0-5L5 0L0 5Z"/></g><text x="${left + 333}" y="${y + 4}">strategy decides</text>`,
-    `<g class="operator act" transform="translate(${left + 458} ${y})"><path d="M-5 4L0-5L5 4Z"/></g><text x="${left + 471}" y="${y + 4}">operator</text>`,
-    `<text x="${left}" y="${y + 26}">Upper band: membership. Lower band: reachability. The height of a colour is the share of the other nodes that see that state.</text>`,
-  ]
-  return [...swatches, ...lines].join('\n')
+  const note = linesOf(LEGEND_NOTE, 'label', scale).map((draw, i) => draw(y + 24 + i * LABEL_HEIGHT))
+  return { parts: [...keys, ...note], bottom: y + 24 + note.length * LABEL_HEIGHT }
 }

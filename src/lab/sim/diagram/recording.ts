@@ -43,12 +43,18 @@ export interface Act {
   readonly what: string
 }
 
+export interface Injected extends Span {
+  readonly fault: Fault
+  /** It did less than the plan says. */
+  readonly isSkipped?: boolean
+}
+
 export interface Recording {
   readonly title: string
   readonly endMs: number
   /** In the order of their start. */
   readonly lives: readonly Life[]
-  readonly faults: readonly (Span & { readonly fault: Fault })[]
+  readonly faults: readonly Injected[]
   readonly acts: readonly Act[]
   readonly violation: { readonly atMs: number; readonly rule: string; readonly detail: string } | undefined
 }
@@ -68,7 +74,6 @@ export class Recorder implements Rule {
   private readonly halts = new Map<SimNode, Open<Span>[]>()
   private readonly ends = new Map<SimNode, number>()
   private readonly starts = new Map<SimNode, number>()
-  private readonly faults = new Map<Fault, Open<Span>>()
   private readonly acts: Act[] = []
   /** Status changes already recorded. The first node to publish one is taken as the leader. */
   private readonly recordedChanges = new Set<string>()
@@ -89,11 +94,8 @@ export class Recorder implements Rule {
   }
 
   truthChanged(): void {
-    const { sim, faults } = this.run
+    const { sim } = this.run
     const atMs = sim.nowMs
-    for (const fault of faults)
-      if (!this.faults.has(fault)) this.faults.set(fault, { fromMs: atMs, toMs: Number.POSITIVE_INFINITY })
-    for (const [fault, span] of this.faults) if (span.toMs > atMs && !faults.includes(fault)) span.toMs = atMs
     for (const node of sim.nodes) {
       const halts = this.halts.get(node) ?? []
       this.halts.set(node, halts)
@@ -107,7 +109,7 @@ export class Recorder implements Rule {
   }
 
   finish(title: string, violation: Violation | undefined): Recording {
-    const { sim } = this.run
+    const { sim, injector } = this.run
     const endMs = sim.nowMs
     this.sampleViews()
     return {
@@ -123,7 +125,11 @@ export class Recorder implements Rule {
         views: this.views.get(node) ?? [],
         halts: this.halts.get(node) ?? [],
       })),
-      faults: [...this.faults].map(([fault, span]) => ({ fault, ...span })),
+      faults: [...injector.begun].map(([fault, span]) => ({
+        fault,
+        ...span,
+        isSkipped: injector.skipReasons.has(fault),
+      })),
       acts: this.acts,
       violation: violation && { atMs: endMs, rule: violation.rule, detail: violation.detail },
     }
