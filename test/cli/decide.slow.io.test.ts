@@ -92,6 +92,16 @@ describe('skein decide', () => {
     expect(stderr).toMatch(what)
   })
 
+  it('quotes only the beginning of a deeply nested value, and goes on', async () => {
+    const nested = '['.repeat(100_000) + ']'.repeat(100_000)
+    const { code, lines } = await decide(`{"vectors":[${nested},${JSON.stringify(GOOD)}]}`)
+    expect([code, ...lines]).toEqual([
+      1,
+      `vectors[0]: invalid: vectors[0] is ${'['.repeat(80)}...: expected an object`,
+      expect.stringMatching(ANSWER),
+    ])
+  })
+
   it('reports a missing file', async () => {
     const skein = new SkeinProcess(['decide', '--vectors', join(folder, 'none')])
     expect(await skein.ended).toBe(1)

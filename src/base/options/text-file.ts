@@ -77,3 +77,13 @@ export function parseJson(text: string): unknown {
     throw new BadText(`it is not JSON: ${why.replace(/\s+/g, ' ')}`, { cause })
   }
 }
+
+const SHOWN_CHARACTERS_MAX = 80
+
+/** Quotes the beginning of a parsed value. It visits no more than it shows, so no depth overflows the stack. */
+export function jsonExcerpt(value: unknown): string {
+  let visits = 0
+  const text =
+    JSON.stringify(value, (_, part) => (visits++ > SHOWN_CHARACTERS_MAX ? null : part)) ?? 'missing'
+  return text.length > SHOWN_CHARACTERS_MAX ? `${text.slice(0, SHOWN_CHARACTERS_MAX)}...` : text
+}

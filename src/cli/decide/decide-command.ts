@@ -1,7 +1,7 @@
 /** `skein decide`: a dry run of the downing strategies. */
 import { Command } from 'commander'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
-import { BadText, parseJson, readJsonText } from '../../base/options/text-file.js'
+import { BadText, jsonExcerpt, parseJson, readJsonText } from '../../base/options/text-file.js'
 import { EXIT, exitHelp } from '../exit.js'
 import { printFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
@@ -150,8 +150,7 @@ function readFile(content: string): Record<keyof typeof DECIDERS, Iterable<unkno
 }
 
 function faultText({ path, value, expectation }: InvalidOptionError): string {
-  const shown = value === undefined ? 'missing' : JSON.stringify(value)
-  return `${path} is ${shown.length > 80 ? `${shown.slice(0, 80)}...` : shown}: expected ${expectation}`
+  return `${path} is ${jsonExcerpt(value)}: expected ${expectation}`
 }
 
 // Asks an agent what each downing strategy would do about what it sees now.

@@ -1,4 +1,5 @@
 /** Parses and validates a plan in JSON. */
+import { jsonExcerpt } from '../../../base/options/text-file.js'
 import { DOWNING_NAMES } from '../../../membership/downing/by-name.js'
 import {
   FAULT_KINDS,
@@ -54,9 +55,9 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
     if (choices !== undefined) oneOf(setting, `settings.${name}`, choices)
     else if (typeof PLAN_DEFAULTS[name as keyof PlanSettings] === 'boolean') {
       if (typeof setting !== 'boolean')
-        throw new BadPlan(`settings.${name} is ${JSON.stringify(setting)}: expected true or false`)
+        throw new BadPlan(`settings.${name} is ${jsonExcerpt(setting)}: expected true or false`)
     } else if (typeof setting !== 'number' || !(setting >= 0 && setting <= PLAN_LIMITS.faultsMsMax))
-      throw new BadPlan(`settings.${name} is ${JSON.stringify(setting)}: expected a number from 0`)
+      throw new BadPlan(`settings.${name} is ${jsonExcerpt(setting)}: expected a number from 0`)
   }
   const settings = { ...before, ...given }
   if (!isConsistent(settings))
@@ -103,14 +104,13 @@ function readObject(
 
 function readInteger(value: unknown, path: string, min: number, max: number): number {
   if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return value as number
-  const found = value === undefined ? 'missing' : JSON.stringify(value)
-  throw new BadPlan(`${path} is ${found}: expected a whole number from ${min} to ${max}`)
+  throw new BadPlan(`${path} is ${jsonExcerpt(value)}: expected a whole number from ${min} to ${max}`)
 }
 
 function oneOf<T extends string>(value: unknown, path: string, choices: readonly T[]): T {
   const found = choices.find((choice) => choice === value)
   if (found !== undefined) return found
-  throw new BadPlan(`${path} is ${JSON.stringify(value) ?? 'missing'}: expected one of ${choices.join(', ')}`)
+  throw new BadPlan(`${path} is ${jsonExcerpt(value)}: expected one of ${choices.join(', ')}`)
 }
 
 /** Accepts numbers of nodes that never start, as in shrunk plans. The run reports them. */
