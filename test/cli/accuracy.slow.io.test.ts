@@ -70,8 +70,24 @@ describe('skein accuracy', () => {
       expect.stringContaining("keep skein's defaults"),
       expect.stringContaining('a threshold of 2.9 s'),
       expect.stringMatching(/detection time.*mean 3\.0\d s/),
-      expect.stringMatching(/false positives.*0 observed, 95% upper bound 1,440/),
+      expect.stringMatching(/False positives: 0 in this trace.*95% upper bound 1,440/),
     ])
+  })
+
+  it('leaves earlier files alone if it fails', async () => {
+    const [report, csv] = [join(folder, 'good.html'), join(folder, 'good.csv')]
+    for (const file of [report, csv]) writeFileSync(file, 'earlier')
+    const { code, stderr } = await accuracy(
+      'replay',
+      '--trace',
+      join(folder, 'typo.txt'),
+      '--report',
+      report,
+      '--csv',
+      csv,
+    )
+    expect([code, stderr.includes('Wrote')]).toEqual([2, false])
+    expect([report, csv].map((file) => readFileSync(file, 'utf8'))).toEqual(['earlier', 'earlier'])
   })
 
   it('prints the threshold of each row, and a row for the advice', async () => {

@@ -84,6 +84,12 @@ describe('the recommendation', () => {
     },
   )
 
+  it('tells the number of false positives from their daily rate', () => {
+    expect(settingsAnswer(recommended(1000, 1000, 60), undefined).sentences).toContainEqual(
+      expect.stringMatching(/^False positives: 1 in this trace, which makes \d\d+(\.\d)? per link and day/),
+    )
+  })
+
   it('keeps the defaults if they outlast the outages', () => {
     expect(recommended(100, 1000, 15)).toMatchObject({ lost: 15, keepsDefaults: true })
   })

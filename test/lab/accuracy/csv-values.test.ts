@@ -112,6 +112,17 @@ describe('a round trip of 0', () => {
   })
 })
 
+describe('a refusal', () => {
+  it.each([
+    ['all rows', ['1,14,5', '2,14,6'], 'two probes have the same timestamp'],
+    ['one row', ['1,Tue,5'], 'at line 2'],
+  ])('of %s names the column that was taken for the time', (_, rows, cause) => {
+    expect(() => decode('tx,date,rtt', ...rows)).toThrow(
+      new RegExp(`${cause}.* Read the column date as the time.* Read the column rtt as milliseconds`),
+    )
+  })
+})
+
 describe('round-trip CSV', () => {
   const START_MS = Date.UTC(2026, 0, 1)
 

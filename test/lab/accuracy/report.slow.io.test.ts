@@ -5,6 +5,7 @@ import { pathToFileURL } from 'node:url'
 import type { Browser, BrowserContextOptions, Page } from 'playwright-core'
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest'
 import { conclusionOf } from '../../../src/lab/accuracy/conclusion/conclusion.js'
+import { SkeinProcess } from '../../cli/process.js'
 import { hasChromium, launchChromium, layoutFaults, newPage } from '../../support/browser.js'
 import { folderForFile } from '../../support/folders.js'
 import { RESULTS } from './fixed-results.js'
@@ -46,15 +47,15 @@ describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is n
     expect(complaints).toEqual([])
   })
 
-  async function open(options: BrowserContextOptions = {}, isFolded = false): Promise<void> {
+  async function open(options: BrowserContextOptions = {}, isFolded = false, path = file): Promise<void> {
     page = await newPage(browser, options)
     complaints = []
     page.on('console', (message) => complaints.push(message.text()))
     page.on('pageerror', (error) => complaints.push(String(error)))
     page.on('request', (request) => {
-      if (request.url() !== pathToFileURL(file).href) complaints.push(`fetched ${request.url()}`)
+      if (request.url() !== pathToFileURL(path).href) complaints.push(`fetched ${request.url()}`)
     })
-    await page.goto(pathToFileURL(file).href)
+    await page.goto(pathToFileURL(path).href)
     await page.waitForSelector('#picture svg')
     if (isFolded) return
     await page.evaluate("for (const part of document.querySelectorAll('main details')) part.open = true")
@@ -62,6 +63,21 @@ describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is n
       "[...document.querySelectorAll('figure')].every((one) => one.querySelector('svg'))",
     )
   }
+
+  it("labels skein's defaults as the advice for a healthy ping log", async () => {
+    const [trace, report] = [join(folder, 'ping.txt'), join(folder, 'ping.html')]
+    const reply = (i: number) =>
+      `[${1_770_000_000 + i}.000100] 64 bytes from 127.0.0.1: icmp_seq=${i} ttl=64 time=2${i % 7}.1 ms`
+    writeFileSync(trace, Array.from({ length: 600 }, (_, i) => reply(i + 1)).join('\n'))
+    const flags = ['--trace', trace, '--detectors', 'skein', '--report', report]
+    expect(await new SkeinProcess(['accuracy', 'replay', ...flags]).ended).toBe(0)
+    await open({ viewport: { width: 390, height: 800 } }, true, report)
+    expect(await page.textContent('#conclusion')).toContain("keep skein's defaults")
+    expect(await page.textContent('#picture svg')).toMatch(
+      /skein, other thresholds.*skein's defaults \(recommended\)/,
+    )
+    expect(await layoutFaults(page)).toEqual([])
+  })
 
   it.each([1280, 390])(
     'begins with the conclusion and its plot at %i px, and folds the rest',

@@ -12,6 +12,8 @@ const DAY_MS = 86_400_000
 
 const KEEP_DEFAULTS =
   "Recommended: keep skein's defaults, because this trace does not show that other options are better."
+const FASTER_NOTE =
+  'A faster threshold is recommended only if the trace proves it under 1 false positive per day.'
 const CAVEATS = {
   proven: 'The trace proves under 1 false positive per day at 95% confidence.',
   open: 'The trace is too short to prove under 1 false positive per day, which takes 3 days or more.',
@@ -69,7 +71,14 @@ function adviceOf({
   target,
   result,
 }: Recommendation): Advice {
-  const { threshold, tdMeanMs = Number.NaN, tdP99Ms, mistakesPerNodeDay, mistakesUpper95 } = result
+  const {
+    threshold,
+    tdMeanMs = Number.NaN,
+    tdP99Ms,
+    mistakes = 0,
+    mistakesPerNodeDay,
+    mistakesUpper95,
+  } = result
   const withoutFigures = (...sentences: string[]): Advice => ({ sentences, isReplayed: false })
   if (doubts !== undefined)
     return withoutFigures(
@@ -88,7 +97,7 @@ function adviceOf({
     )
   const figures = [
     `Expected detection time of a silent crash: mean ${timeText(tdMeanMs)}, p99 ${timeText(tdP99Ms)}.`,
-    `Expected false positives per link and day: ${countText(mistakesPerNodeDay)} observed, 95% upper bound ${countText(mistakesUpper95)}.`,
+    `False positives: ${mistakes.toLocaleString('en')} in this trace, which makes ${countText(mistakesPerNodeDay)} per link and day (95% upper bound ${countText(mistakesUpper95)}).`,
     CAVEATS[target],
   ]
   const silence = `They tolerate ${timeText(intervalMs + threshold)} of silence, which is a threshold of ${timeText(threshold)} at this trace's interval.`
@@ -110,18 +119,17 @@ function adviceOf({
   }
 }
 
-/** `isReplayed` is true if the recommendation's result has the figures of the advice. */
-function plotOf(panel: Panel, { result }: Recommendation, isReplayed: boolean): TradeOff {
-  const {
-    rate: _,
-    lines,
-    ...plot
-  } = tradeOffOf(panel, { named: ['skein'], owns: [], recommended: undefined })
-  const advised = {
-    detector: 'skein',
-    label: 'recommended',
-    isStressed: true,
-    points: [pointOf(result, true)],
-  }
-  return { ...plot, lines: isReplayed ? [...lines, advised] : lines }
+/**
+ * `isReplayed` is true if the recommendation's result has the figures of the advice. The labels tell the advice
+ * from skein's other thresholds, which may be faster without a false positive in a short trace.
+ */
+function plotOf(panel: Panel, { result, keepsDefaults }: Recommendation, isReplayed: boolean): TradeOff {
+  const { rate: _, ...plot } = tradeOffOf(panel, { named: ['skein'], owns: [], recommended: undefined })
+  if (!isReplayed) return plot
+  const others = plot.lines.map((line) =>
+    line.detector === 'skein' ? { ...line, label: 'skein, other thresholds' } : line,
+  )
+  const label = keepsDefaults ? "skein's defaults (recommended)" : 'skein (recommended options)'
+  const advised = { detector: 'skein', label, isStressed: true, points: [pointOf(result, true)] }
+  return { ...plot, note: `${plot.note} ${FASTER_NOTE}`, lines: [...others, advised] }
 }

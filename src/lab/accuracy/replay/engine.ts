@@ -65,6 +65,8 @@ export async function linksOf(
   return links
 }
 
+const TOO_SHORT = 'the trace is too short. A link needs two heartbeats with different send and arrival times.'
+
 export interface ReplayTraceOptions extends ReadTraceOptions, Selection {}
 
 /**
@@ -89,10 +91,7 @@ export async function replayTrace(
     }))
     .filter(({ prepared }) => prepared.links.length > 0 && prepared.intervalMs > 0)
   if (groups.length === 0)
-    throw new SkeinError(
-      'ERR_SKEIN_TRACE',
-      `${path}: the trace is too short. A link needs two heartbeats with different send and arrival times.`,
-    )
+    throw new SkeinError('ERR_SKEIN_TRACE', [`${path}: ${TOO_SHORT}`, ...(trace.assumptions ?? [])].join(' '))
   let done = 0
   const skippedLinks = groups.reduce((rest, { prepared }) => rest - prepared.links.length, trace.links.length)
   // The losses of links without a group of their own count too.

@@ -123,6 +123,18 @@ export class CsvRows {
     return undefined
   }
 
+  /** What the header leaves open. Any column that the reader does not know might be the time. */
+  get guesses(): string[] {
+    const [time = ''] = this.layout.columns
+    const isTimeGuessed = this.#labelColumns.length > 0 && !time.startsWith('timestamp')
+    return [
+      ...(isTimeGuessed
+        ? [`Read the column ${time} as the time. For another column, name it timestamp.`]
+        : []),
+      ...(this.layout.lacksRttUnit === true ? [RTT_ASSUMPTION] : []),
+    ]
+  }
+
   get hasOtherColumns(): boolean {
     return this.#width > this.layout.columns.length
   }
@@ -161,7 +173,6 @@ export class CsvRows {
   finish(links: readonly LinkTrace[], caveats: Caveats, zeroRtt: ZeroMeaning | undefined): LinkTrace[] {
     this.#numbers.finish()
     const seen = [...this.#links.values()]
-    if (this.layout.lacksRttUnit === true) caveats.assumptions.add(RTT_ASSUMPTION)
     for (const name of this.#usedLossColumns)
       caveats.assumptions.add(`Counted the probes that the column ${name} marks as failed as lost.`)
     const others = seen.map((link) => link.others)

@@ -3,7 +3,7 @@
  * (`toolRowsUnder`). Any input yields either a trace within `TRACE_LIMITS` or `ERR_SKEIN_TRACE`.
  */
 import { SkeinError } from '../../../base/errors.js'
-import { BadText, decodeText } from '../../../base/options/text-file.js'
+import { BadText, decodeText, jsonExcerpt } from '../../../base/options/text-file.js'
 import { quoted } from './csv-numbers.js'
 import { CSV_HEADING, type CsvLink, CsvRows } from './csv-rows.js'
 import { TRACE_FORMAT, TRACE_VERSION } from './encode-trace.js'
@@ -46,6 +46,7 @@ export class TraceDecoder {
   /** Kept for the error message if no header is found. */
   private firstLine: string | undefined
   private title = ''
+  private readonly caveats: Caveats = { assumptions: new Set(), doubts: new Set() }
   private beatCount = 0
   private pauseCount = 0
   private isEnded = false
@@ -61,16 +62,16 @@ export class TraceDecoder {
     const isLastWhole = this.format !== 'skein' || END_LINE.test(Buffer.from(this.lines.unended).toString())
     if (isLastWhole && !endsMidStream && this.lines.unended.length > 0) this.push(NEWLINE)
     if (this.format === 'unknown')
-      throw this.firstLine === undefined ? traceError('the file is empty') : this.noHeading()
+      throw this.firstLine === undefined ? this.traceError('the file is empty') : this.noHeading()
     if (this.format === 'skein' && !this.isEnded && !allowTruncated) throw truncated(this.beatCount)
     if (this.csv?.isWithinQuotes === true && !endsMidStream) throw this.lineError('a quote is never closed')
     if (this.format === 'csv' && this.beatCount === 0)
-      throw traceError('the file has a header but no data rows')
+      throw this.traceError('the file has a header but no data rows')
     if (this.format === 'tool' && this.beatCount === 0)
-      throw traceError('the file contains no replies or packets')
+      throw this.traceError('the file contains no replies or packets')
     const summaryRow = this.csv?.summaryRow
-    if (summaryRow !== undefined) throw traceError(`${summaryRow}. Remove it`)
-    const caveats: Caveats = { assumptions: new Set(), doubts: new Set() }
+    if (summaryRow !== undefined) throw this.traceError(`${summaryRow}. Remove it`)
+    const { caveats } = this
     for (const beat of this.tool?.finish(caveats) ?? []) this.addToolBeat(beat)
     this.refuseTooManyLost()
     const links = this.linkStates.map(({ observer, builder }) =>
@@ -92,7 +93,7 @@ export class TraceDecoder {
         ...(doubts.size > 0 && { doubts: [...doubts] }),
       }
     } catch (error) {
-      throw error instanceof BadText ? traceError(error.message) : error
+      throw error instanceof BadText ? this.traceError(error.message) : error
     }
   }
 
@@ -106,7 +107,7 @@ export class TraceDecoder {
     const { beatsMax } = TRACE_LIMITS
     const beats = this.linkStates.reduce((sum, { builder }) => sum + builder.span, 0)
     if (beats <= beatsMax) return
-    throw traceError(
+    throw this.traceError(
       `the sequence numbers span ${beats} heartbeats; the maximum is ${beatsMax}. Number the heartbeats of each link and incarnation consecutively`,
     )
   }
@@ -118,7 +119,7 @@ export class TraceDecoder {
   private refuseSentTwice(): void {
     const twice = this.linkStates.map(({ builder }) => builder.sentTwice).find(Number.isFinite)
     if (this.csv === undefined || twice === undefined) return
-    throw traceError(
+    throw this.traceError(
       `seq ${twice} has two different send times. Distinguish links and sender restarts with a column named link, observer or subject`,
     )
   }
@@ -154,6 +155,7 @@ export class TraceDecoder {
     if (this.firstLine === undefined && line.trimStart().startsWith('{')) return this.readHeader(line)
     this.firstLine ??= line
     this.csv = CsvRows.under(line)
+    for (const guess of this.csv?.guesses ?? []) this.caveats.assumptions.add(guess)
     if (this.csv?.isDataRow(this.firstLine) === true)
       throw this.lineError('the header follows data rows. Move it to the top')
     this.tool = this.csv === undefined ? toolRowsUnder(plainSpaces(line)) : undefined
@@ -169,14 +171,14 @@ export class TraceDecoder {
     if (header['format'] !== TRACE_FORMAT) throw this.lineError(`the format is not '${TRACE_FORMAT}'`)
     if (header['version'] !== TRACE_VERSION)
       throw this.lineError(
-        `format version ${String(header['version'])} is not supported; expected ${TRACE_VERSION}`,
+        `format version ${jsonExcerpt(header['version'])} is not supported; expected ${TRACE_VERSION}`,
       )
     this.title = typeof header['title'] === 'string' ? header['title'] : ''
     this.format = 'skein'
   }
 
   private noHeading(): SkeinError {
-    return traceError(
+    return this.traceError(
       `unknown format. Expected '${TRACE_FORMAT}' or CSV with the columns timestamp,rtt_ms or ${CSV_HEADING}; it begins with ${quoted(this.firstLine ?? '')}. For round trips, use ${PING_COMMANDS}. For a capture, use tshark -T fields -E header=y -e frame.time_epoch`,
     )
   }
@@ -192,7 +194,7 @@ export class TraceDecoder {
   private readEnd(value: Json): void {
     if (value['beats'] !== this.beatCount) {
       throw this.lineError(
-        `the end marker counts ${String(value['beats'])} heartbeats, but the file has ${this.beatCount}`,
+        `the end marker counts ${jsonExcerpt(value['beats'])} heartbeats, but the file has ${this.beatCount}`,
       )
     }
     this.isEnded = true
@@ -299,7 +301,13 @@ export class TraceDecoder {
   }
 
   private lineError(what: string): SkeinError {
-    return new SkeinError('ERR_SKEIN_TRACE', `Invalid trace at line ${this.lines.lineNumber}: ${what}.`)
+    return this.traceError(what, ` at line ${this.lines.lineNumber}`)
+  }
+
+  /** Names what has been assumed so far, because a wrong guess may be the true cause. */
+  private traceError(why: string, where = ''): SkeinError {
+    const sentences = [`Invalid trace${where}: ${why}.`, ...this.caveats.assumptions]
+    return new SkeinError('ERR_SKEIN_TRACE', sentences.join(' '))
   }
 }
 
@@ -323,10 +331,6 @@ function afterMark(bytes: Uint8Array, from: number): number {
 
 function isBlank(byte: number): boolean {
   return byte === 0x20 || byte === 0x09
-}
-
-function traceError(why: string): SkeinError {
-  return new SkeinError('ERR_SKEIN_TRACE', `Invalid trace: ${why}.`)
 }
 
 export function truncated(beats: number, cause?: unknown): SkeinError {

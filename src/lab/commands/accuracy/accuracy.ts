@@ -1,6 +1,7 @@
 /** Runs the accuracy benchmark and writes its results to the terminal and to files. */
-import { writeFileSync } from 'node:fs'
+import { existsSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
+import { EXIT } from '../../../cli/exit.js'
 import { linePrinter } from '../../../cli/line-printer.js'
 import { type Paint, painter, wantsColours } from '../../../cli/style.js'
 import { tableLines } from '../../../cli/table.js'
@@ -36,7 +37,7 @@ export interface AccuracyOutput {
 /** Resolves with the exit code. A signal ends the run early with partial results. */
 export async function accuracy(
   jobs: readonly Job[],
-  { json, details, origin, csv, report }: AccuracyOutput,
+  { json, details, origin, ...files }: AccuracyOutput,
 ): Promise<number> {
   const startedAt = new Date()
   const machine = machineText(describeMachine())
@@ -63,7 +64,8 @@ export async function accuracy(
     isIncomplete: errors.length > 0,
   })
   // The files come first, because the process ends if a reader such as `head` closes its output.
-  if (csv !== undefined && results.length > 0) writeFileSync(csv, resultsCsv(results.map(withOrigin)))
+  const [csv, report] = [files.csv, files.report].map((file) => (mayWrite(file, measured) ? file : undefined))
+  if (csv !== undefined) writeFileSync(csv, resultsCsv(results.map(withOrigin)))
   if (report !== undefined) {
     const command = ['skein', ...process.argv.slice(2)].join(' ')
     const tookMs = Date.now() - startedAt.getTime()
@@ -79,9 +81,17 @@ export async function accuracy(
     ])
     for (const note of [...timingNotes(results), ...advice]) console.error(note)
   } else if (conclusion !== undefined) for (const line of textOf(conclusion, measured, details)) print(line)
-  if (csv !== undefined && results.length > 0) console.error(`Wrote the results to ${csv}`)
+  if (csv !== undefined) console.error(`Wrote the results to ${csv}`)
   if (report !== undefined) console.error(`Wrote the report to ${report}`)
   return exit
+}
+
+/** A run without results writes no file, and one with invalid input replaces none. */
+function mayWrite(file: string | undefined, { results, exit }: Measured): boolean {
+  if (file === undefined || results.length === 0) return false
+  const isKept = exit === EXIT.notBegun && existsSync(file)
+  if (isKept) console.error(`Left ${file} unchanged, because the run failed`)
+  return !isKept
 }
 
 function textOf(conclusion: Conclusion, { results, recommendations }: Measured, details: boolean): string[] {
