@@ -45,8 +45,9 @@ export function resultOf(
   const agreedMs = observed.flatMap((host) => host.agreedMs.map((ms) => Math.max(0, ms - atMs)))
   agreedMs.sort((a, b) => a - b)
   const measuredNodes = agreedMs.length + sum(observed, ({ disagreeing }) => disagreeing)
+  const expectedNodes = measuredNodes + (outcome.unmeasured ?? 0)
   const convergedMsAt = (share: number): number | null => {
-    const ms = agreedMs[Math.max(1, Math.ceil(share * (measuredNodes + (outcome.unmeasured ?? 0)))) - 1]
+    const ms = agreedMs[Math.max(1, Math.ceil(share * expectedNodes)) - 1]
     return ms === undefined ? null : Math.round(ms)
   }
   // Exclude paused processes, whose lag was injected.
@@ -83,6 +84,7 @@ export function resultOf(
     },
     remark,
     agreedMs: agreedMs.map(Math.round),
+    unconverged: expectedNodes - agreedMs.length,
     falseReports: firstReports(
       nonVictims.flatMap((host) => host.observed.falseReports),
       suspected,

@@ -141,6 +141,8 @@ export interface ViewResult {
   readonly isTimedOut?: boolean
   /** Each node's convergence time in milliseconds, sorted. */
   readonly agreedMs: readonly number[]
+  /** The nodes that should have converged and did not, or whose process did not answer. */
+  readonly unconverged: number
   /** The first false `unreachable` events. `observer` and `subject` are node ids. */
   readonly falseReports: readonly {
     readonly afterMs: number
@@ -349,6 +351,8 @@ export interface UnitFigures {
   readonly ownersMax: number
   /** Time with more than one owner, summed over all units. */
   readonly twoOwnersMs: number
+  /** Starts while another owner ran. Any other overlap began when a paused owner resumed, without a lease. */
+  readonly doubleStarts: number
   /** The longest time for which a unit had no owner. */
   readonly ownerlessMs: number
   /** Starts whose fencing token did not exceed all earlier tokens of the unit. */

@@ -1,5 +1,5 @@
 /** Checks the output format of `skein load` on real nodes, and that it always cleans up. */
-import { existsSync, readFileSync } from 'node:fs'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -7,7 +7,7 @@ import { expect, it } from 'vitest'
 import { noCpuQuota } from '../../../src/lab/live/cpu-quota.js'
 import { noHostNetwork } from '../../../src/lab/live/host-network.js'
 import { SkeinProcess } from '../../cli/process.js'
-import { folderForFile } from '../../support/folders.js'
+import { folderForFile, folderForTest } from '../../support/folders.js'
 
 /** Scripts may rely on this order. */
 const KEYS = [
@@ -95,6 +95,13 @@ it.each([[[]], [['--expect', '*.falseUnreachable<1000']]])(
     expect('recoveryMs' in run.json[1]!).toBe(flags.length > 0)
   },
 )
+
+it('leaves an earlier report alone if it measures nothing', async () => {
+  const page = join(folderForTest(), 'report.html')
+  writeFileSync(page, 'earlier')
+  expect(await load('form', '--program', 'typo.mjs', '--report', page).ended).toBe(2)
+  expect(readFileSync(page, 'utf8')).toBe('earlier')
+}, 60_000)
 
 it.skipIf(noHostNetwork() !== undefined)(
   'partitions and heals the cluster',

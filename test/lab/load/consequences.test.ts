@@ -34,7 +34,7 @@ describe('unit ownership', () => {
   it('has one owner during a handover, in any event order', () => {
     const history = [starts('b1', 1300, 2), starts('a1', 0, 1), stops('a1', 1200)]
     expect(unitFigures(history, 1000, 2000)).toEqual({
-      ...{ units: 1, starts: 1, ownersMax: 1, twoOwnersMs: 0, ownerlessMs: 100 },
+      ...{ units: 1, starts: 1, ownersMax: 1, twoOwnersMs: 0, doubleStarts: 0, ownerlessMs: 100 },
       ...{ fencesFallen: 0, withoutOwner: 0, ownersStopped: 0 },
     })
     expect(unitFigures(history, 1500, 2000)).toMatchObject({ starts: 0, ownersMax: 1, ownerlessMs: 0 })
@@ -46,6 +46,7 @@ describe('unit ownership', () => {
     expect(unitFigures(history, 1000, 2000)).toMatchObject({
       ownersMax: 2,
       twoOwnersMs: 300,
+      doubleStarts: 1,
       fencesFallen: 1,
     })
   })
@@ -66,6 +67,7 @@ describe('unit ownership', () => {
     expect(unitFigures(history, 1000, 2000)).toMatchObject({
       ownerlessMs: 600,
       twoOwnersMs: 10,
+      doubleStarts: 0,
       withoutOwner: 0,
     })
   })

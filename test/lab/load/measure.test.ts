@@ -51,8 +51,10 @@ it('counts nodes without measurements as not converged', () => {
     timeWait: 0,
     beatIntervalMs: 1000,
   }
-  const { line } = resultOf({ ...outcome, unmeasured: 1, targeted: new Set(), downedMs: new Map() }, [
-    hostReport(),
-  ])
+  const { line, unconverged } = resultOf(
+    { ...outcome, unmeasured: 1, targeted: new Set(), downedMs: new Map() },
+    [hostReport()],
+  )
+  expect(unconverged).toBe(1)
   expect(line).toMatchObject({ firstMs: 0, p50Ms: 0, lastMs: null, cpuMsPerNodeSecond: 1 })
 })

@@ -2,6 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import type { LoadLine, LoadResult } from '../../../src/lab/load/result.js'
 import { nodesText } from '../../../src/lab/load/verdicts/format.js'
+import { happeningsOf } from '../../../src/lab/load/verdicts/story.js'
 import { summaryOf } from '../../../src/lab/load/verdicts/summary.js'
 import { Journal } from '../../../src/lab/load/work/journal.js'
 import { Ledger } from '../../../src/lab/load/work/ledger.js'
@@ -53,8 +54,16 @@ const cardsOf = (...results: LoadResult[]) =>
 describe('a crash', () => {
   it('is told in order, with the nodes that it hit', () => {
     expect(summaryOf(measured([result({}), crash()])).story).toEqual([
-      '10.1 s into the test (crash:1), node-2 was killed. Every node detected the failure within 40 ms. 2 calls failed or were lost. node-2 was downed 4 s after the kill. 1 unit of work moved to 1 node, 6 s after the kill. node-2 rejoined 8 s after the kill.',
+      '10.1 s into the test (crash:1), node-2 was killed. 2 calls failed or were lost. Every node detected the failure within 40 ms. node-2 was downed 4 s after the kill. 1 unit of work moved to 1 node, 6 s after the kill. node-2 rejoined 8 s after the kill.',
     ])
+  })
+
+  it('gives each row the time of what it describes', () => {
+    const timesOf = (one: LoadResult) =>
+      Object.fromEntries(happeningsOf(one).map((row) => [row.kind, row.atMs]))
+    const others = { fault: 100, failed: 100, downed: 4100, moved: 6100, joined: 8100 }
+    expect(timesOf(crash())).toEqual({ ...others, detected: 140 })
+    expect(timesOf(crash({ ok: false, lastMs: null }))).toEqual({ ...others, missed: 10_100 })
   })
 
   it('has cards with its times beside their bounds', () => {

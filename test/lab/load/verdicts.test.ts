@@ -131,6 +131,26 @@ describe('the headline', () => {
     )
   })
 
+  it('names the limits that failed before any other failure', () => {
+    const check = { scenario: 'form', size: 8, value: 1234, holds: false }
+    const verdicts = [
+      { ...check, limit: 'form.views<2000', holds: true },
+      { ...check, limit: 'form.lastMs<5' },
+    ]
+    expect(
+      summaryOf(measured([result({ ok: false })], { verdicts, breakdown: 'a timeout' })).verdict,
+    ).toMatch(
+      /^Failed: form.lastMs<5 measured 1,234 in cluster formation \(1 of 2 limit checks failed\); the test was aborted/,
+    )
+  })
+
+  it('tells an owner that resumed after a pause from a second start', () => {
+    const verdictOf = (doubleStarts: number) =>
+      summaryOf(measured([result({}, { units: { ...CUT.units!, ownersMax: 2, doubleStarts } })])).verdict
+    expect(verdictOf(0)).toMatch(/^Passed with warnings: a paused owner resumed .*held back its messages/)
+    expect(verdictOf(1)).toMatch(/^Passed with warnings: a unit had two owners in cluster formation; calls/)
+  })
+
   it('warns of a fault that stopped no owner of a unit', () => {
     const judged = (scenario: string, ownersStopped: number) =>
       summaryOf(measured([result({ scenario }, { units: { ...CUT.units!, ownersMax: 1, ownersStopped } })]))

@@ -82,7 +82,8 @@ export class LoadRunner {
       if (json && failure === undefined && (!summary.hasPassed || summary.hasWarnings))
         this.printToStderr([...summary.notes, summary.verdict].join('\n'))
     }
-    writeOutputFiles({ ...measured, summary }, this.output)
+    // An earlier report is worth more than an empty one.
+    if (results.length > 0) writeOutputFiles({ ...measured, summary }, this.output)
     if (failure !== undefined) printCodedFailure(failure)
     return exit === EXIT.done && !summary.hasPassed ? EXIT.failed : exit
   }

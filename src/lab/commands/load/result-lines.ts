@@ -3,8 +3,7 @@
 import type { Paint } from '../../../cli/style.js'
 import { tableLines } from '../../../cli/table.js'
 import { wrapText } from '../../../cli/wrap-text.js'
-import { durationText } from '../../../cluster/text/duration.js'
-import { timeText } from '../../../operate/page/format.js'
+import { countText, timeText } from '../../../operate/page/format.js'
 import type { Growth } from '../../load/growth.js'
 import type { Summary } from '../../load/report/report-data.js'
 import type { CallFigures, HostFacts, LoadResult, UserFigures, Verdict } from '../../load/result.js'
@@ -51,20 +50,20 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
     ['p99', line.p99Ms],
     ['last', line.lastMs],
   ] as const
-  const times = steps.map(([name, ms]) => `${name} ${ms === null ? 'never' : durationText(ms)}`).join(', ')
+  const times = steps.map(([name, ms]) => `${name} ${ms === null ? 'never' : timeText(ms)}`).join(', ')
   const verdict = paint(ok ? 'green' : 'red', outcomeText(result))
-  const falsePositives = `${falseUnreachable} false unreachables, ${flaps} flaps`
+  const falsePositives = `${wholeText(falseUnreachable)} false unreachables, ${wholeText(flaps)} flaps`
   const cost = [
-    `${line.traffic?.bytesPerNodeSecond ?? line.bytesPerNodeSecond} bytes/s`,
-    `${line.cpuMsPerNodeSecond} ms CPU/s`,
-    `${line.rssKiBPerNode} KiB`,
-    `${line.fdsPerNode} file descriptors (peak ${fdsMaxPerNode})`,
+    `${wholeText(line.traffic?.bytesPerNodeSecond ?? line.bytesPerNodeSecond)} bytes/s`,
+    `${countText(line.cpuMsPerNodeSecond)} ms CPU/s`,
+    `${wholeText(line.rssKiBPerNode)} KiB`,
+    `${countText(line.fdsPerNode)} file descriptors (peak ${countText(fdsMaxPerNode)})`,
   ]
   return [
     `${paint('bold', scenario)}: ${nodes} nodes ${verdict}; ${times}`,
-    `  ${views} views, ${disagreementNodeSeconds} node-seconds of disagreement, ${falseUnreachable + flaps > 0 ? paint('red', falsePositives) : falsePositives}`,
+    `  ${wholeText(views)} views, ${disagreementNodeSeconds} node-seconds of disagreement, ${falseUnreachable + flaps > 0 ? paint('red', falsePositives) : falsePositives}`,
     ...(Number.isFinite(line.rssKiBPerNode)
-      ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${line.loopLagP99Ms} ms (p99)`]
+      ? [`  per node: ${cost.join(', ')}`, `  event loop lag: ${timeText(line.loopLagP99Ms)} (p99)`]
       : []),
     ...(line.recoveryMs == null
       ? []
@@ -80,7 +79,7 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
       .slice(0, 1)
       .map(
         ({ observer, subject, afterMs }) =>
-          `  first false unreachable: ${observer} reported ${subject} at ${afterMs} ms`,
+          `  first false unreachable: ${observer} reported ${subject} at ${timeText(afterMs)}`,
       ),
     ...(remark === '' ? [] : [`  ${remark}`]),
     ...consequenceLines(result, paint).map((text) => `  ${text}`),

@@ -1,5 +1,5 @@
 /** Says what a dilated test shows, and what it does not. */
-import { timeText } from '../../../operate/page/format.js'
+import { countText, timeText } from '../../../operate/page/format.js'
 import type { Measured } from '../report/report-data.js'
 import type { LoadLine, LoadResult, NodeCpu } from '../result.js'
 
@@ -32,7 +32,7 @@ export function bothTimesText(line: LoadLine): string {
 }
 
 export function nodeCpuText({ nodeId, cpuMsPerSecond, peakCpuMsPerSecond }: NodeCpu): string {
-  return `${nodeId}, ${cpuMsPerSecond} ms CPU/s, and ${peakCpuMsPerSecond} ms in its busiest second`
+  return `${nodeId}, ${countText(cpuMsPerSecond)} ms CPU/s, and ${countText(peakCpuMsPerSecond)} ms in its busiest second`
 }
 
 /** Lists what passed only because time was dilated, or may have. */

@@ -36,7 +36,7 @@ const COSTS: Readonly<Record<Exclude<keyof Costs, 'busiestNode' | 'traffic'>, tr
   loopLagP99Ms: true,
 }
 const UNITS: Readonly<Record<keyof UnitFigures, true>> = {
-  ...{ units: true, starts: true, ownersMax: true, twoOwnersMs: true, ownerlessMs: true },
+  ...{ units: true, starts: true, ownersMax: true, twoOwnersMs: true, doubleStarts: true, ownerlessMs: true },
   ...{ fencesFallen: true, withoutOwner: true, ownersStopped: true },
 }
 

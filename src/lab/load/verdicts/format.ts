@@ -1,5 +1,5 @@
 /** Formats load test results for both the terminal and the HTML report. */
-import { timeText } from '../../../operate/page/format.js'
+import { MISSING, timeText } from '../../../operate/page/format.js'
 import type { Growth } from '../growth.js'
 import type { CallFigures, Downed, LoadResult, TrafficFigures, UnitFigures, Verdict } from '../result.js'
 
@@ -14,7 +14,7 @@ const NODE_PARTS_MAX = 10
 const QUADRATIC_FROM = 0.8
 
 export function wholeText(count: number): string {
-  return Math.round(count).toLocaleString('en')
+  return Number.isFinite(count) ? Math.round(count).toLocaleString('en') : MISSING
 }
 
 export function counted(count: number, one: string, many = `${one}s`): string {
@@ -80,12 +80,18 @@ export function downedText(downed: readonly Downed[], originMs = 0): string {
   ].join('')
 }
 
+export const RESUMED_OWNER = 'a paused owner resumed after its unit had moved (it held back its messages)'
+
+export function hasResumedOwner(units: UnitFigures | undefined): boolean {
+  return units !== undefined && units.ownersMax > 1 && units.doubleStarts === 0
+}
+
 export function unitsText(units: UnitFigures): string {
   const { starts, ownersMax, twoOwnersMs, ownerlessMs, fencesFallen, withoutOwner } = units
   return [
     `${counted(units.units, 'unit')}, ${counted(starts, 'start')}`,
     ownersMax > 1
-      ? `${ownersMax} simultaneous owners for ${timeText(twoOwnersMs)} in total`
+      ? `${ownersMax} simultaneous owners for ${timeText(twoOwnersMs)} in total${hasResumedOwner(units) ? `, because ${RESUMED_OWNER}` : ''}`
       : 'never two owners',
     ownerlessMs > 0 ? `without an owner for up to ${timeText(ownerlessMs)}` : 'always owned',
     ...(fencesFallen > 0 ? [`${counted(fencesFallen, 'fencing token')} did not increase`] : []),

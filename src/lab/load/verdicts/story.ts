@@ -5,7 +5,9 @@ import { counted, nodesText } from './format.js'
 
 /** One row of the timeline. Times are relative to the start of the scenario. */
 export interface Happening extends Pick<TimelineEvent, 'fromMs' | 'untilMs' | 'nodes'> {
-  readonly kind: Exclude<TimelineEvent['kind'], FaultKind> | 'fault' | 'converged'
+  readonly kind: Exclude<TimelineEvent['kind'], FaultKind> | 'fault' | 'converged' | 'missed'
+  /** The moment that the text describes. For a wait, that is its end. */
+  readonly atMs: number
   /** A clause whose "after" counts from the first fault. */
   readonly text: string
 }
@@ -70,69 +72,56 @@ export function happeningsOf(result: LoadResult): Happening[] {
       const fromMs =
         event.kind === 'failed' || event.kind === 'late' ? Math.max(event.fromMs, originMs) : event.fromMs
       const kind = event.kind in FAULTS ? 'fault' : (event.kind as Happening['kind'])
-      return {
-        ...event,
-        kind,
-        fromMs,
-        untilMs: Math.max(fromMs, event.untilMs),
-        text: clauseOf(event, fault),
-      }
+      const untilMs = Math.max(fromMs, event.untilMs)
+      // Units lose their owner at once, but the news is when they have moved.
+      const atMs = kind === 'moved' || kind === 'joined' ? untilMs : fromMs
+      return { ...event, kind, fromMs, untilMs, atMs, text: clauseOf(event, fault) }
     })
-  const wait = (
+  const addWait = (
     kind: Happening['kind'],
     fromMs: number,
     ms: number,
     done: string,
     missed: string,
-  ): Happening =>
-    Number.isFinite(ms)
-      ? { kind, fromMs, untilMs: fromMs + ms, nodes: [], text: `${done} ${timeText(ms)}` }
-      : { kind, fromMs, untilMs: timeline.durationMs, nodes: [], text: missed }
+  ): void => {
+    const hasEnded = Number.isFinite(ms)
+    const untilMs = hasEnded ? fromMs + ms : timeline.durationMs
+    const text = hasEnded ? `${done} within ${timeText(ms)}` : missed
+    rows.push({ kind: hasEnded ? kind : 'missed', fromMs, untilMs, atMs: untilMs, nodes: [], text })
+  }
   if (detectionMs !== undefined)
-    rows.push(
-      wait(
-        'detected',
-        originMs,
-        detectionMs,
-        'every node detected the failure within',
-        'not every node detected the failure',
-      ),
+    addWait(
+      'detected',
+      originMs,
+      detectionMs,
+      'every node detected the failure',
+      'not every node detected the failure',
     )
   const lastMs = line.lastMs ?? Number.NaN
   if ((detectionMs === undefined || fault?.kind === 'cut') && lastMs !== 0)
-    rows.push(
-      wait(
-        'converged',
-        timeline.timedFromMs,
-        lastMs,
-        `all nodes ${fault === undefined ? '' : 'then '}agreed on the members within`,
-        'the nodes did not agree on the members',
-      ),
+    addWait(
+      'converged',
+      timeline.timedFromMs,
+      lastMs,
+      `all nodes ${fault === undefined ? '' : 'then '}agreed on the members`,
+      'the nodes did not agree on the members',
     )
-  // Units lose their owner at once, but the news is when they have moved.
-  const orderOf = ({ kind, fromMs, untilMs }: Happening): number => (kind === 'moved' ? untilMs : fromMs)
-  return rows.sort(
-    (a, b) =>
-      orderOf(a) - orderOf(b) ||
-      Number(b.kind === 'fault') - Number(a.kind === 'fault') ||
-      a.untilMs - b.untilMs,
-  )
+  return rows.sort((a, b) => a.atMs - b.atMs || Number(b.kind === 'fault') - Number(a.kind === 'fault'))
 }
 
 /** Returns undefined for a scenario in which the test disturbed no node, and nothing went wrong. */
 export function storyOf(result: LoadResult, name: string): string | undefined {
   const rows = happeningsOf(result)
-  const first =
-    rows.find(({ kind }) => kind === 'fault') ??
-    rows.find(({ kind }) => ['failed', 'suspected', 'downed'].includes(kind))
-  if (first === undefined && result.line.ok) return undefined
-  const clauses = rows.filter(({ kind }) => kind !== 'late' && kind !== 'rebalanced').map(({ text }) => text)
+  const isNews = rows.some(({ kind }) => ['fault', 'failed', 'suspected', 'downed'].includes(kind))
+  if (!isNews && result.line.ok) return undefined
+  const told = rows.filter(({ kind }) => kind !== 'late' && kind !== 'rebalanced')
+  const clauses = told.map(({ text }) => text)
   if (result.users !== undefined && !rows.some(({ kind }) => kind === 'failed'))
     clauses.push('no call failed')
   if (result.isTimedOut === true) clauses.push('the step timed out')
   const [opening = 'the step failed', ...others] = clauses
   const sentences = others.map((text) => text.replace(/^(?!node-)./, (letter) => letter.toUpperCase()))
-  return `${[`${testTimeText(result, first?.fromMs ?? 0)} into the test (${name}), ${opening}`, ...sentences].join('. ')}.`
+  return `${[`${testTimeText(result, told[0]?.atMs ?? 0)} into the test (${name}), ${opening}`, ...sentences].join('. ')}.`
 }
 
 /** Formats a time of the scenario as seconds since the start of the test. */

@@ -1,9 +1,10 @@
 /** Summarises a load test: the verdict, impact on calls, false positives, cost per node and scaling limit. */
 import { countText, timeText } from '../../../operate/page/format.js'
+import { groupBy } from '../../report/group.js'
 import { busiestOf } from '../dilation/cpu-accounts.js'
 import { heaviestOf, isSaturated } from '../dilation/saturation.js'
 import type { Answer, Measured, Summary } from '../report/report-data.js'
-import type { CallFigures, Costs, LoadResult, Phases } from '../result.js'
+import type { CallFigures, Costs, LoadResult, Phases, Verdict } from '../result.js'
 import { kindIn, STOPPING_KINDS } from '../scenarios.js'
 import { LATE_DEFAULT_MS } from '../work/flows.js'
 import { dilationWarnings, factorsOf, hasVaried, nodeCpuText } from './dilation.js'
@@ -12,12 +13,15 @@ import {
   counted,
   downedText,
   growthSentences,
+  hasResumedOwner,
   impactText,
   type NameOf,
   namesText,
+  RESUMED_OWNER,
   scenarioText,
   trafficTexts,
   unitsText,
+  valueText,
   wholeText,
 } from './format.js'
 import { judgeForRealMachines, saturationText } from './real-machines.js'
@@ -27,6 +31,7 @@ import { timeCards } from './time-cards.js'
 /** Lines per summary card. The report's tables have the rest. */
 const DETAILS_MAX = 5
 const STORIES_MAX = 3
+const LIMITS_NAMED_MAX = 3
 const LATE_NOTE = `A late call succeeded, but took longer than --late-ms (default: ${LATE_DEFAULT_MS} ms).`
 const RESTART_NOTE =
   'Downing is a decision to remove a member. A killed node that restarts before that decision is not counted.'
@@ -239,7 +244,7 @@ function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'
     const names = results.filter(applies).map(nameOf)
     return names.length === 0 ? [] : [`${what} ${preposition} ${namesText(names)}`]
   }
-  const broken = verdicts.filter(({ holds }) => !holds).length
+  const broken = verdicts.filter(({ holds }) => !holds)
   const checks = counted(verdicts.length, 'limit check')
   const judgements = judgeForRealMachines(results, nameOf)
   const notes = [
@@ -247,11 +252,11 @@ function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'
     ...(results.some(sparesOwners) ? [AIM_NOTE] : []),
   ]
   const failures = [
+    ...(broken.length === 0 ? [] : [`${brokenText(broken, results)} (${broken.length} of ${checks} failed)`]),
     ...(breakdown === undefined ? [] : [`the test was aborted: ${breakdown}`]),
     ...where('the cluster did not converge', ({ line, isTimedOut }) => !line.ok && isTimedOut !== true),
     ...judgements.flatMap(({ failure }) => failure ?? []),
     ...flowsWithoutSuccess(measured),
-    ...(broken === 0 ? [] : [`${broken} of ${checks} failed`]),
   ]
   const warnings = [
     ...judgements.flatMap(({ warning }) => warning ?? []),
@@ -259,7 +264,8 @@ function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'
     ...where('a handler or unit threw', ({ troubles }) =>
       Object.keys(troubles).some((name) => /^(handler|unit)Failed/.test(name)),
     ),
-    ...where('a unit had two owners', ({ units }) => (units?.ownersMax ?? 0) > 1),
+    ...where('a unit had two owners', ({ units }) => (units?.ownersMax ?? 0) > 1 && !hasResumedOwner(units)),
+    ...where(RESUMED_OWNER, ({ units }) => hasResumedOwner(units)),
     ...where('a fencing token did not increase', ({ units }) => (units?.fencesFallen ?? 0) > 0),
     ...where('healthy nodes were reported unreachable', ({ line }) => line.falseUnreachable > 0),
     ...where('no node that runs units was stopped', sparesOwners),
@@ -288,6 +294,17 @@ function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'
     ? `Passed with warnings${time}: ${[...warnings, ...scope, limits].join('; ')}`
     : `Passed${time}: ${['membership converged in every scenario', ...scope, limits].join('; ')}`
   return { hasPassed: true, hasWarnings, notes, verdict }
+}
+
+/** Gives the first failed check of each limit. The table of limits has the others. */
+function brokenText(broken: readonly Verdict[], results: readonly LoadResult[]): string {
+  const firsts = [...groupBy(broken, ({ limit }) => limit).values()].map(([first]) => first)
+  const sizeText = ({ size }: Verdict) =>
+    results.some((one) => one.size !== size) ? ` at ${size} nodes` : ''
+  return firsts
+    .slice(0, LIMITS_NAMED_MAX)
+    .map((one) => `${one.limit} measured ${valueText(one)} in ${scenarioText(one.scenario)}${sizeText(one)}`)
+    .join(', ')
 }
 
 function sparesOwners({ line, units }: LoadResult): boolean {

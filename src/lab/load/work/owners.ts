@@ -51,7 +51,14 @@ class OwnerCount {
   /** The incarnations that have given up one of the program's units since `fromMs`, as a leaving node does. */
   private readonly formerOwners = new Set<Uid>()
   private readonly stoppedOwners = new Set<Uid>()
-  private readonly sums = { starts: 0, ownersMax: 0, twoOwnersMs: 0, ownerlessMs: 0, fencesFallen: 0 }
+  private readonly sums = {
+    starts: 0,
+    ownersMax: 0,
+    twoOwnersMs: 0,
+    doubleStarts: 0,
+    ownerlessMs: 0,
+    fencesFallen: 0,
+  }
 
   constructor(
     private readonly fromMs: number,
@@ -112,6 +119,7 @@ class OwnerCount {
     this.unitsOf.set(uid, held.add(unit))
     if (atMs >= this.fromMs) {
       this.sums.starts += 1
+      if (unit.owners > Number(unit.holders.has(uid))) this.sums.doubleStarts += 1
       if (fence <= unit.fence) this.sums.fencesFallen += 1
       if (uid !== unit.last.uid)
         this.onMove(

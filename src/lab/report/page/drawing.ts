@@ -16,7 +16,7 @@ export interface Case {
 export function show({ title, text, cases }: Drawing): HTMLElement {
   const plot = element('div')
   const caption = element('figcaption', {}, element('h3', {}, title))
-  if (text !== undefined) caption.append(element('p', { class: 'muted' }, text))
+  if (text) caption.append(element('p', { class: 'muted' }, text))
   const redraw = drawInto(plot, (width) => cases[Number(choice.value)]!.draw(width))
   const choice = element(
     'select',

@@ -17,6 +17,7 @@ import {
   outcomeText,
   settingText,
   valueText,
+  wholeText,
 } from '../../verdicts/format.js'
 import type { Answer, LoadReport, Summary } from '../report-data.js'
 import { numbers, table } from './table.js'
@@ -43,12 +44,18 @@ export function main(): void {
     }),
   )
 
-  /** Omits scenarios in which no view changed. */
+  /** Omits scenarios in which all nodes had the expected view from the start. */
   const agreement = scenarios
-    .filter(({ results }) => results.some(({ agreedMs }) => (agreedMs.at(-1) ?? 0) > 0))
+    .filter(({ results }) =>
+      results.some(({ agreedMs, unconverged }) => unconverged > 0 || agreedMs.at(-1)! > 0),
+    )
     .map(
       ({ scenario, results }): Drawing => ({
         title: scenario,
+        text: results
+          .filter(({ unconverged }) => unconverged > 0)
+          .map(convergedText)
+          .join('; '),
         cases: [{ name: scenario, draw: (width) => drawAgreement(results, width) }],
       }),
     )
@@ -128,11 +135,22 @@ function drawSizes(result: LoadResult, width: number): Element {
   return element('div', {}, plot, element('p', { class: 'keys' }, ...events.keys))
 }
 
-/** Plots convergence, with one curve per cluster size. */
+function convergedText({ agreedMs: { length }, unconverged }: LoadResult): string {
+  return `only ${wholeText(length)} of ${wholeText(length + unconverged)} nodes converged`
+}
+
+/** Plots convergence, with one curve per cluster size. An incomplete curve runs to the end of its scenario. */
 function drawAgreement(results: readonly LoadResult[], width: number): Element {
-  const steps = results.flatMap(({ line, agreedMs }) =>
-    agreedMs.map((ms, i) => ({ nodes: line.nodes, ms, share: (i + 1) / agreedMs.length })),
-  )
+  const steps = results.flatMap(({ line: { nodes }, agreedMs, unconverged, timeline }) => {
+    const step = (ms: number, count: number) => ({
+      nodes,
+      ms,
+      share: count / (agreedMs.length + unconverged),
+    })
+    const endMs = Math.max(timeline.durationMs - timeline.timedFromMs, agreedMs.at(-1) ?? 0)
+    const end = unconverged > 0 ? [step(endMs, agreedMs.length)] : []
+    return [step(0, 0), ...agreedMs.map((ms, i) => step(ms, i + 1)), ...end]
+  })
   return Plot.plot({
     width,
     height: HEIGHT,
@@ -155,7 +173,7 @@ function drawAgreement(results: readonly LoadResult[], width: number): Element {
           x: 'ms',
           y: 'share',
           title: ({ nodes, ms, share }) =>
-            `${Math.round(100 * share)} % of ${nodes} nodes after ${timeText(ms)}`,
+            `${nodes} nodes: ${Math.floor(100 * share)} % after ${timeText(ms)}`,
         }),
       ),
     ],
@@ -217,28 +235,28 @@ function resultsTable(results: readonly LoadResult[]): HTMLElement[] {
     metricColumn('p50', 'p50Ms', timeText),
     metricColumn('p99', 'p99Ms', timeText),
     metricColumn('Last', 'lastMs', timeText),
-    metricColumn('Views', 'views', countText),
+    metricColumn('Views', 'views', wholeText),
     metricColumn(
       'False unreachables',
       'falseUnreachable',
-      countText,
+      wholeText,
       'unreachable events about healthy members, summed over all nodes',
     ),
-    metricColumn('Flaps', 'flaps', countText),
+    metricColumn('Flaps', 'flaps', wholeText),
   ])
 }
 
 function costsTable(results: readonly LoadResult[]): HTMLElement[] {
   return table('Cost per node', results, [
     ...LABEL_COLUMNS,
-    numbers('Bytes/s', ({ line }) => line.traffic?.bytesPerNodeSecond ?? null, countText),
-    metricColumn('Of which control', 'bytesPerNodeSecond', countText, 'heartbeats, gossip and handshakes'),
+    numbers('Bytes/s', ({ line }) => line.traffic?.bytesPerNodeSecond ?? null),
+    metricColumn('Of which control', 'bytesPerNodeSecond', wholeText, 'heartbeats, gossip and handshakes'),
     {
       heading: 'Largest message type',
       text: ({ line }) => (line.traffic && largestTypeOf(line.traffic)) ?? '',
     },
     metricColumn('CPU ms/s', 'cpuMsPerNodeSecond', countText, 'per node'),
-    metricColumn('KiB', 'rssKiBPerNode', countText, 'resident memory per node, including process overhead'),
+    metricColumn('KiB', 'rssKiBPerNode', wholeText, 'resident memory per node, including process overhead'),
     metricColumn('Descriptors', 'fdsPerNode', countText, 'per node'),
     metricColumn('Event loop lag', 'loopLagP99Ms', timeText, 'p99 in the worst process'),
   ])
@@ -294,8 +312,7 @@ function metricColumn(
   format: (value: number) => string,
   hint?: string,
 ): Column<LoadResult> {
-  const value = ({ line }: LoadResult): number => line[name] ?? Number.NaN
-  return { heading, ...(hint === undefined ? {} : { hint }), text: (row) => format(value(row)), value }
+  return { ...numbers(heading, ({ line }: LoadResult) => line[name] ?? null, format), ...(hint && { hint }) }
 }
 
 // Builds the top of the report: the verdict, the summary cards and the limits.

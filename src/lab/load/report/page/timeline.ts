@@ -7,13 +7,13 @@ import { outcomeText, scenarioText } from '../../verdicts/format.js'
 import { type Happening, happeningsOf, testTimeText } from '../../verdicts/story.js'
 
 const TICKS_MAX = 5
-/** The events that other plots mark: the name in their key, and the end that counts. A fault has its own text. */
-const MARKED: Readonly<Partial<Record<Happening['kind'], readonly [string, 'fromMs' | 'untilMs']>>> = {
-  fault: ['', 'fromMs'],
-  detected: ['detected', 'untilMs'],
-  downed: ['downed', 'fromMs'],
-  moved: ['units moved', 'untilMs'],
-  joined: ['joined', 'untilMs'],
+/** The events that other plots mark, with the name in their key. A fault has its own text. */
+const MARKED: Readonly<Partial<Record<Happening['kind'], string>>> = {
+  fault: '',
+  detected: 'detected',
+  downed: 'downed',
+  moved: 'units moved',
+  joined: 'joined',
 }
 
 /** Returns one timeline for each cluster of a sweep. */
@@ -30,11 +30,14 @@ function timelineOf(results: readonly LoadResult[]): HTMLElement {
   const percent = (ms: number): string => `${(100 * Math.min(Math.max(ms, 0), endMs)) / endMs}%`
   const rows = results.flatMap((result) => {
     const { startMs, durationMs } = result.timeline
-    const row = ({ fromMs, untilMs, text, nodes }: Omit<Happening, 'kind'>, kind: string): HTMLElement =>
+    const row = (
+      { fromMs, untilMs, atMs, text, nodes }: Omit<Happening, 'kind'>,
+      kind: string,
+    ): HTMLElement =>
       element(
         'li',
         { class: kind, title: nodes.join(', ') || undefined },
-        element('time', {}, testTimeText(result, kind === 'moved' ? untilMs : fromMs)),
+        element('time', {}, testTimeText(result, atMs)),
         element('span', {}, ...prose(text)),
         element(
           'div',
@@ -48,7 +51,7 @@ function timelineOf(results: readonly LoadResult[]): HTMLElement {
     const name = scenarioText(scenario)
     const text = `${name === scenario ? name : `${name} (${scenario})`}: ${outcomeText(result)}`
     return [
-      row({ fromMs: 0, untilMs: durationMs, text, nodes: [] }, 'step'),
+      row({ fromMs: 0, untilMs: durationMs, atMs: 0, text, nodes: [] }, 'step'),
       ...happeningsOf(result).map((happening) => row(happening, happening.kind)),
     ]
   })
@@ -78,15 +81,7 @@ export function eventMarks(
 ): { readonly rules: () => Plot.Markish[]; readonly keys: HTMLElement[] } {
   const marks = happeningsOf(result)
     .filter(({ kind }, i, all) => kind in MARKED && all.findIndex((other) => other.kind === kind) === i)
-    .map((happening) => {
-      const { kind } = happening
-      const [name, end] = MARKED[kind]!
-      return {
-        kind,
-        name: kind === 'fault' ? happening.text : name,
-        second: (happening[end] - originMs) / 1000,
-      }
-    })
+    .map(({ kind, text, atMs }) => ({ kind, name: MARKED[kind] || text, second: (atMs - originMs) / 1000 }))
     .filter(({ second }) => second >= from! && second <= until!)
   return {
     rules: () =>

@@ -5,6 +5,7 @@
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../operate/page/element.js'
 import { timeText } from '../../../../operate/page/format.js'
+import { groupBy } from '../../../report/group.js'
 import type { Drawing } from '../../../report/page/drawing.js'
 import type { CallFigures, Downed, LoadResult, UserFigures } from '../../result.js'
 import { countsText, impactText, namesText, whyText } from '../../verdicts/format.js'
@@ -211,7 +212,7 @@ export function unitsTable(results: readonly LoadResult[]): HTMLElement[] {
 }
 
 function grouped<T>(rows: readonly T[], keyOf: (row: T) => string): { readonly all: readonly T[] }[] {
-  return [...new Set(rows.map(keyOf))].map((key) => ({ all: rows.filter((row) => keyOf(row) === key) }))
+  return [...groupBy(rows, keyOf).values()].map((all) => ({ all }))
 }
 
 function nameOf({ line, size }: LoadResult, results: readonly LoadResult[]): string {

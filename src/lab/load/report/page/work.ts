@@ -55,5 +55,5 @@ export function workTables(results: readonly LoadResult[]): HTMLElement[] {
 }
 
 function copiesText(copies: number): string {
-  return Number.isNaN(copies) ? 'no updates' : copies.toFixed(2)
+  return Number.isNaN(copies) ? 'no updates' : String(copies)
 }
