@@ -33,7 +33,7 @@ import { checkServerTls, checkTls, subjectOf } from '../transport/tls-options.js
 import type { TlsOptions } from '../transport/transport.js'
 import { serveParent } from './agent-control.js'
 import { humanLine, type Line } from './agent-lines.js'
-import { ENDING_SIGNALS, type EndingSignal, EXIT } from './exit.js'
+import { EXIT, onEndingSignal } from './exit.js'
 import { USAGE_CODE } from './failure.js'
 import { Output } from './output.js'
 import { stdoutSink } from './stdout.js'
@@ -158,14 +158,7 @@ function printer(style: AgentStyle): (line: Line) => void {
  * Prints events from the diagnostics channel, which includes those before the join. `log` holds back its
  * lines until `started` has been printed, or until `flush`.
  */
-function printEvents(
-  print: (line: Line) => void,
-  { json }: AgentStyle,
-): {
-  readonly log: (line: Line) => void
-  readonly flush: () => void
-  readonly unsubscribe: () => void
-} {
+function printEvents(print: (line: Line) => void, { json }: AgentStyle) {
   let heldLines: Line[] | undefined = []
   const flush = () => {
     heldLines?.forEach(print)
@@ -183,16 +176,11 @@ function printEvents(
     flush()
   }
   diagnostics.subscribe(EVENT_CHANNEL, listener)
-  return {
-    log: (line) => {
-      if (heldLines === undefined) print(line)
-      else heldLines.push(line)
-    },
-    flush,
-    unsubscribe: () => {
-      diagnostics.unsubscribe(EVENT_CHANNEL, listener)
-    },
+  const log = (line: Line): void => {
+    if (heldLines === undefined) print(line)
+    else heldLines.push(line)
   }
+  return { log, flush, unsubscribe: () => diagnostics.unsubscribe(EVENT_CHANNEL, listener) }
 }
 
 /** If the graceful leave fails, reports the error and closes the node anyway. */
@@ -218,15 +206,11 @@ function failureLine(error: unknown): Line {
 /** The first signal calls `onFirst`. The second exits the process. */
 function hookSignals(onFirst: () => void): () => void {
   let hasBeenSignalled = false
-  const onSignal = (signal: NodeJS.Signals) => {
-    if (hasBeenSignalled) process.exit(EXIT[signal as EndingSignal])
+  return onEndingSignal((signal) => {
+    if (hasBeenSignalled) process.exit(EXIT[signal])
     hasBeenSignalled = true
     onFirst()
-  }
-  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
-  return () => {
-    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
-  }
+  })
 }
 
 // Locates the file in which an agent without a data directory persists its member list: one file per node in

@@ -37,6 +37,14 @@ const MEANINGS: Readonly<Record<ExitName, string>> = {
 export const ENDING_SIGNALS = ['SIGINT', 'SIGTERM'] as const
 export type EndingSignal = (typeof ENDING_SIGNALS)[number]
 
+/** Calls `listener` for each of these signals, until the returned function is called. */
+export function onEndingSignal(listener: (signal: EndingSignal) => void): () => void {
+  for (const signal of ENDING_SIGNALS) process.on(signal, listener)
+  return () => {
+    for (const signal of ENDING_SIGNALS) process.off(signal, listener)
+  }
+}
+
 /** Formats the exit codes for `skein --help`. */
 export function exitTable(): string {
   const lines = Object.entries(EXIT).map(([name, code]) => `  ${code}`.padEnd(7) + MEANINGS[name as ExitName])

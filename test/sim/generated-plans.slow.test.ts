@@ -1,6 +1,7 @@
 import { describe, expect, it } from 'vitest'
+import { BadText } from '../../src/base/options/text-file.js'
 import { PLAN_LIMITS, type Plan } from '../../src/lab/sim/plan/plan.js'
-import { BadPlan, readPlan } from '../../src/lab/sim/plan/read-plan.js'
+import { readPlan } from '../../src/lab/sim/plan/read-plan.js'
 import { PLAN_DEFAULTS, SCENARIOS } from '../../src/lab/sim/plan/scenarios.js'
 import { Run, runPlan } from '../../src/lab/sim/run-plan.js'
 import { MACHINE_DEFAULTS } from '../../src/membership/model/settings.js'
@@ -86,7 +87,7 @@ describe('a plan from JSON', () => {
     [{ ...good, settings: { tombstoneKeepMs: 1 } }, /tombstoneKeepMs must be longer than joinTimeoutMs/],
   ])('is refused with the name of the invalid field (%#)', (value, message) => {
     const json = typeof value === 'string' ? value : JSON.stringify(value)
-    expect(() => readPlan(json)).toThrow(BadPlan)
+    expect(() => readPlan(json)).toThrow(BadText)
     expect(() => readPlan(json)).toThrow(message)
   })
 })

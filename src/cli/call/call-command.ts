@@ -123,17 +123,8 @@ async function run(
   const { signal } = controller
   const abort = (error: SkeinError) => controller.abort(error)
   const isRaw = flags.raw === true
-  const call: Call = {
-    address,
-    topic,
-    encoding,
-    headers,
-    timeoutMs,
-    isRaw,
-    signal,
-    abort,
-    print: linePrinter(),
-  }
+  const print = linePrinter()
+  const call: Call = { address, topic, encoding, headers, timeoutMs, isRaw, signal, abort, print }
   const sources = nodeSources(flags)
   const files = sources && new CertificateFiles(sources, checkTls)
   const tls = files?.certificatesIn(files.first)

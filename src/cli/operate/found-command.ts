@@ -2,6 +2,7 @@
 
 import type { Command } from 'commander'
 import { overrideObstacle } from '../../operate/control-socket/override.js'
+import type { Print } from '../line-printer.js'
 import { wrapText } from '../wrap-text.js'
 import type { AgentClient } from './agent-client.js'
 import { canAsk, confirm } from './confirm.js'
@@ -32,11 +33,7 @@ export function foundCommand(): Command {
   ).option('--yes', 'skip the confirmation; required without a terminal')
 }
 
-async function found(
-  _: string | undefined,
-  flags: ConfirmFlags,
-  print: (line: string) => void,
-): Promise<void> {
+async function found(_: string | undefined, flags: ConfirmFlags, print: Print): Promise<void> {
   const { result, overrides } = await endWait(await connectAgent(flags), flags)
   print(flags.json ? JSON.stringify({ founds: true, ...(overrides && { overrides }) }) : result)
 }

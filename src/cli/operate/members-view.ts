@@ -28,18 +28,8 @@ export interface MembersView
   readonly members: readonly MemberRow[]
 }
 
-export function membersView({
-  cluster,
-  self,
-  members,
-  leader,
-  formed,
-  shutdown,
-  fenced,
-  converged,
-  blockers,
-  otherClusters = [],
-}: ClusterState): MembersView {
+export function membersView(state: ClusterState): MembersView {
+  const { cluster, self, members, leader, formed, shutdown, fenced, converged, blockers } = state
   const oldest = oldestOf(members)
   return {
     cluster,
@@ -49,7 +39,7 @@ export function membersView({
     fenced,
     converged,
     blockers,
-    otherClusters,
+    otherClusters: state.otherClusters ?? [],
     members: members.map((m) => ({
       nodeId: m.nodeId,
       address: formatAddress(m.address),

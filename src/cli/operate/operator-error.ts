@@ -4,14 +4,13 @@ import { EXIT } from '../exit.js'
 import { printFailure, USAGE_CODE } from '../failure.js'
 
 export class OperatorError extends Error {
-  /** The node's error code, if it refused the command. */
-  readonly code: string
-  readonly exit: number
-
-  constructor(message: string, code = 'ERR_FAILED', exit: number = EXIT.failed) {
+  constructor(
+    message: string,
+    /** The node's error code, if it refused the command. */
+    readonly code = 'ERR_FAILED',
+    readonly exit: number = EXIT.failed,
+  ) {
     super(message)
-    this.code = code
-    this.exit = exit
   }
 }
 

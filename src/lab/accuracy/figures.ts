@@ -11,15 +11,7 @@ const OBSERVERS = 10
 
 type DetectionFigures = Pick<
   AccuracyResult,
-  | 'tdP50Ms'
-  | 'tdP99Ms'
-  | 'tdMeanMs'
-  | 'tdQuantilesMs'
-  | 'tdMeanLowerMs'
-  | 'tdMeanUpperMs'
-  | 'tdMeanMsByRun'
-  | 'faults'
-  | 'undetected'
+  Extract<keyof AccuracyResult, `td${string}` | 'faults' | 'undetected'>
 >
 
 /**
@@ -35,12 +27,10 @@ export function detectionFigures(runs: readonly (readonly number[])[]): Detectio
   const intervals = undetected > 0 ? [] : [sorted, means].flatMap((values) => meanInterval(values) ?? [])
   return {
     ...figures,
-    ...(intervals.length === 0
-      ? {}
-      : {
-          tdMeanLowerMs: Math.min(...intervals.map(({ lower }) => lower)),
-          tdMeanUpperMs: Math.max(...intervals.map(({ upper }) => upper)),
-        }),
+    ...(intervals.length > 0 && {
+      tdMeanLowerMs: Math.min(...intervals.map(({ lower }) => lower)),
+      tdMeanUpperMs: Math.max(...intervals.map(({ upper }) => upper)),
+    }),
     ...(undetected > 0 && undetected < sorted.length ? { tdMeanLowerMs: sorted[0]! } : {}),
     tdMeanMsByRun: means,
     faults: sorted.length,
@@ -96,7 +86,7 @@ function quantile(sorted: readonly number[], share: number): number {
 /** One-sided 95 % point of the normal distribution. */
 const Z95 = 1.645
 /** Rule of three: the 95% upper bound on the expected count if no event was observed. */
-const EVENTS_UNSEEN = 3
+export const EVENTS_UNSEEN = 3
 /** Minimum number of samples for estimating a variance. */
 const SAMPLES_MIN = 3
 
@@ -131,10 +121,10 @@ export function mistakesInterval(blocks: readonly number[], perCause = 1): Inter
 export function meanInterval(values: readonly number[]): Interval | undefined {
   const { length } = values
   if (length < SAMPLES_MIN) return undefined
-  const mean = values.reduce((sum, value) => sum + value, 0) / length
-  const squares = values.reduce((sum, value) => sum + (value - mean) ** 2, 0)
+  const centre = mean(values)
+  const squares = values.reduce((sum, value) => sum + (value - centre) ** 2, 0)
   const margin = student95(length - 1) * Math.sqrt(squares / (length - 1) / length)
-  return { lower: Math.max(0, mean - margin), upper: mean + margin }
+  return { lower: Math.max(0, centre - margin), upper: centre + margin }
 }
 
 /**

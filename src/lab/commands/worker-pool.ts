@@ -3,7 +3,7 @@
  * at a time, through `serveJobs`.
  */
 import { parentPort, type ResourceLimits, Worker } from 'node:worker_threads'
-import { ENDING_SIGNALS, type EndingSignal } from '../../cli/exit.js'
+import { type EndingSignal, onEndingSignal } from '../../cli/exit.js'
 
 export interface PoolOptions<Job> {
   /** The module that calls `serveJobs`. */
@@ -43,26 +43,20 @@ export class WorkerPool<Job extends object, Message extends object> {
 
   /** Runs one batch after another. If SIGINT or SIGTERM has stopped the jobs, it resolves with that signal. */
   async run(...batches: readonly Batch<Job>[]): Promise<EndingSignal | undefined> {
-    for (const signal of ENDING_SIGNALS) process.on(signal, this.#stop)
+    const { stopGraceMs = 0 } = this.options
+    const unhook = onEndingSignal((signal) => {
+      this.#signal = signal
+      if (stopGraceMs > 0) unhook()
+      for (const worker of this.#workers) {
+        // A CPU-bound worker never sees the request.
+        worker.postMessage('stop')
+        setTimeout(() => void worker.terminate(), stopGraceMs).unref()
+      }
+    })
     for (const { jobs, workers } of batches)
       await Promise.all(Array.from({ length: workers }, () => this.#work(jobs)))
-    this.#releaseSignals()
+    unhook()
     return this.#signal
-  }
-
-  readonly #stop = (signal: NodeJS.Signals): void => {
-    const { stopGraceMs = 0 } = this.options
-    this.#signal = signal as EndingSignal
-    if (stopGraceMs > 0) this.#releaseSignals()
-    for (const worker of this.#workers) {
-      // A CPU-bound worker never sees the request.
-      worker.postMessage('stop')
-      setTimeout(() => void worker.terminate(), stopGraceMs).unref()
-    }
-  }
-
-  #releaseSignals(): void {
-    for (const signal of ENDING_SIGNALS) process.off(signal, this.#stop)
   }
 
   async #work(jobs: Iterator<Job>): Promise<void> {

@@ -28,13 +28,7 @@ export function serveCommands<Command, Answer>(
   process.on('message', ({ id, command }: HostRequest<Command>) => {
     run(command).then(
       (answer) => reply({ id, ok: true, answer }, () => answered(command)),
-      (error: unknown) =>
-        reply({
-          id,
-          ok: false,
-          kind: failureKindOf(error),
-          message: errorText(error),
-        }),
+      (error: unknown) => reply({ id, ok: false, kind: failureKindOf(error), message: errorText(error) }),
     )
   })
 }

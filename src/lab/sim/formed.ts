@@ -8,6 +8,7 @@
 import { type Address, NO_UID, type Uid, type UniqueAddress } from '../../base/address.js'
 import { manual } from '../../membership/downing/strategies/manual.js'
 import type { Machine } from '../../membership/machine.js'
+import { EMPTY_DELTA } from '../../membership/model/entry-factories.js'
 import type { Effect, Input } from '../../membership/model/machine-io.js'
 import type { Message } from '../../membership/model/messages.js'
 import type { Delta, Digest } from '../../membership/model/model.js'
@@ -26,7 +27,6 @@ export interface Actor {
 
 /** The session number of scripted links. Network links have higher numbers. */
 const SESSION = 0
-const EMPTY_DELTA: Delta = { members: [], rows: [], presences: [], metadata: [], broadcasts: [], vector: [] }
 
 export class ScriptedFormation {
   /** The members that each node asked to monitor. */

@@ -73,9 +73,7 @@ describe.skipIf(!hasChromium)('the report, in Chromium (skipped where there is n
     expect(await new SkeinProcess(['accuracy', 'replay', ...flags]).ended).toBe(0)
     await open({ viewport: { width: 390, height: 800 } }, true, report)
     expect(await page.textContent('#conclusion')).toContain("keep skein's defaults")
-    expect(await page.textContent('#picture svg')).toMatch(
-      /skein, other thresholds.*skein's defaults \(recommended\)/,
-    )
+    expect(await page.textContent('#picture svg')).toMatch(/skein, other thresholds.*recommended defaults/)
     expect(await layoutFaults(page)).toEqual([])
   })
 

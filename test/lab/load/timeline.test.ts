@@ -61,7 +61,7 @@ describe('a crash', () => {
   it('gives each row the time of what it describes', () => {
     const timesOf = (one: LoadResult) =>
       Object.fromEntries(happeningsOf(one).map((row) => [row.kind, row.atMs]))
-    const others = { fault: 100, failed: 100, downed: 4100, moved: 6100, joined: 8100 }
+    const others = { fault: 100, failed: 100, downed: 4100, moved: 6100, joined: 8100, rebalanced: 8500 }
     expect(timesOf(crash())).toEqual({ ...others, detected: 140 })
     expect(timesOf(crash({ ok: false, lastMs: null }))).toEqual({ ...others, missed: 10_100 })
   })

@@ -129,7 +129,7 @@ function plotOf(panel: Panel, { result, keepsDefaults }: Recommendation, isRepla
   const others = plot.lines.map((line) =>
     line.detector === 'skein' ? { ...line, label: 'skein, other thresholds' } : line,
   )
-  const label = keepsDefaults ? "skein's defaults (recommended)" : 'skein (recommended options)'
+  const label = `recommended ${keepsDefaults ? 'defaults' : 'options'}`
   const advised = { detector: 'skein', label, isStressed: true, points: [pointOf(result, true)] }
   return { ...plot, note: `${plot.note} ${FASTER_NOTE}`, lines: [...others, advised] }
 }

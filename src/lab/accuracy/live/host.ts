@@ -2,7 +2,9 @@
  * The entry point of a process that runs nodes for `live-cluster.ts`. It executes its parent's commands and
  * exits with the parent.
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
+import { blockLoop } from '../../../cli/agent-control.js'
 import { joinAsMember } from '../../../cluster/join-as-member.js'
 import type { Membership } from '../../../cluster/membership.js'
 import { manual } from '../../../membership/downing/strategies/manual.js'
@@ -18,19 +20,12 @@ const POLL_INTERVAL_MS = 10
 const VERDICTS = ['unreachable', 'reachable', 'stalled', 'recovered'] as const satisfies DetectorEventKind[]
 
 const nodes: Membership[] = []
-let events: DetectorEvent[] = []
+const events: DetectorEvent[] = []
 
 // The second callback runs after the reply is sent, so the parent learns when a block starts.
 serveCommands<HostCommand, HostAnswer>(answer, (command) => {
-  if (command.cmd === 'block') block(command.ms)
+  if (command.cmd === 'block') blockLoop(command.ms)
 })
-
-function block(ms: number): void {
-  const untilMs = sharedClockMs() + ms
-  while (sharedClockMs() < untilMs) {
-    // This busy loop is the injected fault.
-  }
-}
 
 async function answer(command: HostCommand): Promise<HostAnswer> {
   switch (command.cmd) {
@@ -48,7 +43,7 @@ async function answer(command: HostCommand): Promise<HostAnswer> {
       return {}
     case 'events': {
       const bytesOut = nodes.reduce((sum, node) => sum + (node.counters()['bytesOut'] ?? 0), 0)
-      return { events: takeEvents(), bytesOut }
+      return { events: events.splice(0), bytesOut }
     }
   }
 }
@@ -101,12 +96,6 @@ function withSuspicionLog(transport: Transport, observer: string): Transport {
 
 function recordEvent(kind: DetectorEventKind, observer: string, subject: string): void {
   events.push({ atMs: sharedClockMs(), kind, observer, subject })
-}
-
-function takeEvents(): readonly DetectorEvent[] {
-  const taken = events
-  events = []
-  return taken
 }
 
 function sees({ state }: Membership, members: number, unreachable: number): boolean {

@@ -52,8 +52,14 @@ function identifyingFields(
   return { scenario, engine: 'C', detector: 'skein', threshold, level, isDefault, parameters }
 }
 
-/** `timesMs` are the detection times at the given level. */
-function detectionRow(row: Row, level: AccuracyResult['level'], timesMs: readonly number[]): AccuracyResult {
+/** The field `key` of `times` is the detection time at the given level. */
+function detectionRow<K extends string>(
+  row: Row,
+  level: AccuracyResult['level'],
+  times: readonly Record<K, number>[],
+  key: K,
+): AccuracyResult {
+  const timesMs = times.map((time) => time[key])
   return { ...NOT_MEASURED, ...identifyingFields(row, level), ...detectionFigures([timesMs]) }
 }
 
@@ -169,9 +175,9 @@ async function blockForEver(plan: DeadLoopPlan): Promise<readonly DeadLoopTimes[
 function lastEventAtMs(
   events: readonly DetectorEvent[],
   kind: DetectorEvent['kind'],
-  { nodeIds }: LiveHost,
+  host: LiveHost,
 ): number {
-  return events.findLast((s) => s.kind === kind && nodeIds.includes(s.subject))?.atMs ?? Number.NaN
+  return events.findLast((s) => s.kind === kind && host.nodeIds.includes(s.subject))?.atMs ?? Number.NaN
 }
 
 // Crashes live processes and measures the detection time, for the scenarios S12 (kinds of crash) and S17 (a
@@ -243,14 +249,9 @@ async function crash(
   if (kind === 'SIGSTOP') cluster.kill(victim)
   await cluster.down(nodeId)
   await cluster.agree(members - 1, 0)
-  return timesOf(events, nodeId, crashedMs)
-}
-
-function timesOf(events: readonly DetectorEvent[], subject: string, crashedMs: number): CrashTimes {
-  const subjectEvents = events.filter((event) => event.subject === subject)
-  const first = subjectEvents.find(({ kind }) => kind === 'suspected')
-  const last = subjectEvents.findLast(({ kind }) => kind === 'unreachable')
-  return { firstMs: (first?.atMs ?? Number.NaN) - crashedMs, allMs: (last?.atMs ?? Number.NaN) - crashedMs }
+  const first = events.find(({ kind, subject }) => kind === 'suspected' && subject === nodeId)
+  const allMs = lastEventAtMs(events, 'unreachable', victim) - crashedMs
+  return { firstMs: (first?.atMs ?? Number.NaN) - crashedMs, allMs }
 }
 
 export interface Run {
@@ -282,31 +283,19 @@ const lossOf =
 export const FULL_RUNS: readonly Run[] = [
   withoutCrash('S0', 'quiet', { processes: shares(100), fault: noFault }),
   withoutCrash('S0', 'quiet', { processes: shares(100), fault: noFault, forMs: 60_000, settings: FAST }),
-  withoutCrash(
-    'S3',
-    '5 % of packets lost',
-    { processes: fourNodesEach(8), fault: lossOf(0.05), apart: true },
-    { loss: '5 %' },
+  ...[5, 20].map((percent) =>
+    withoutCrash(
+      'S3',
+      `${percent} % of packets lost`,
+      { fault: lossOf(percent / 100), apart: true },
+      { loss: `${percent} %` },
+    ),
   ),
-  withoutCrash(
-    'S3',
-    '20 % of packets lost',
-    { processes: fourNodesEach(8), fault: lossOf(0.2), apart: true },
-    { loss: '20 %' },
-  ),
-  withoutCrash('S5a', 'blocked event loops', { processes: fourNodesEach(8), fault: blockedLoops }),
-  withoutCrash('S5a', 'blocked event loops', {
-    processes: fourNodesEach(8),
-    fault: blockedLoops,
-    settings: without('nativeBeats'),
-  }),
-  withoutCrash('S5b', 'process pauses', { processes: fourNodesEach(8), fault: frozenProcesses }),
-  withoutCrash('S6', 'observer pauses', {
-    processes: fourNodesEach(8),
-    fault: freezeObserver,
-    counted: 'firstProcess',
-  }),
-  withoutCrash('S8', 'CPU contention', { processes: fourNodesEach(8), fault: hogs }),
+  withoutCrash('S5a', 'blocked event loops', { fault: blockedLoops }),
+  withoutCrash('S5a', 'blocked event loops', { fault: blockedLoops, settings: without('nativeBeats') }),
+  withoutCrash('S5b', 'process pauses', { fault: frozenProcesses }),
+  withoutCrash('S6', 'observer pauses', { fault: freezeObserver, counted: 'firstProcess' }),
+  withoutCrash('S8', 'CPU contention', { fault: hogs }),
   crashing('SIGKILL', { nodes: 100, crashes: 200 }),
   crashing('SIGSTOP', { nodes: 100, crashes: 100 }, FAST),
   crashing('SIGSTOP', { nodes: 20, crashes: 10 }, {}, 'S17'),
@@ -344,10 +333,10 @@ function heartbeatParameters({ heartbeat }: LiveSettings): Row['parameters'] {
 function withoutCrash(
   scenario: string,
   doing: string,
-  plan: Pick<NoCrashPlan, 'processes' | 'fault'> & Partial<NoCrashPlan>,
+  plan: Pick<NoCrashPlan, 'fault'> & Partial<NoCrashPlan>,
   varied: Row['parameters'] = {},
 ): Run {
-  const { processes, settings = {} } = plan
+  const { processes = fourNodesEach(8), settings = {} } = plan
   const nodes = processes.reduce((sum, count) => sum + count, 0)
   const parameters = { nodes, processes: processes.length, ...varied, ...heartbeatParameters(settings) }
   const row = { scenario, settings, parameters }
@@ -356,7 +345,7 @@ function withoutCrash(
     doing,
     measure: async (random) => {
       if (plan.apart === true && noHostNetwork() !== undefined) return []
-      const defaults = { forMs: STALLS.forMs, settings, counted: 'allObservers' } as const
+      const defaults = { processes, forMs: STALLS.forMs, settings, counted: 'allObservers' } as const
       const watched = await watchWithoutCrashes({ ...defaults, ...plan }, random)
       return (['link', 'cluster'] as const).map((level) => falsePositiveRow(row, level, watched))
     },
@@ -380,18 +369,7 @@ function crashing(
         times.push(time)
         onShare(times.length / crashes)
       })
-      return [
-        detectionRow(
-          row,
-          'link',
-          times.map(({ firstMs }) => firstMs),
-        ),
-        detectionRow(
-          row,
-          'cluster',
-          times.map(({ allMs }) => allMs),
-        ),
-      ]
+      return [detectionRow(row, 'link', times, 'firstMs'), detectionRow(row, 'cluster', times, 'allMs')]
     },
   }
 }
@@ -409,18 +387,9 @@ function deadLoops(): Run {
     doing: 'hung event loops',
     measure: async () => {
       const times = await blockForEver({ nodes: 40, loops: 5, settings })
-      return [
-        detectionRow(
-          row('stalled'),
-          'cluster',
-          times.map(({ stalledMs }) => stalledMs),
-        ),
-        detectionRow(
-          row('unreachable'),
-          'cluster',
-          times.map(({ unreachableMs }) => unreachableMs),
-        ),
-      ]
+      return (['stalled', 'unreachable'] as const).map((kind) =>
+        detectionRow(row(kind), 'cluster', times, `${kind}Ms`),
+      )
     },
   }
 }

@@ -1,8 +1,6 @@
 /** Pools several results of one detector, such as the cells of a grid. */
+import { EVENTS_UNSEEN } from '../figures.js'
 import type { AccuracyResult } from '../result.js'
-
-/** Rule of three: the 95% upper bound on the expected count if no event was observed. */
-const EVENTS_UNSEEN = 3
 
 /**
  * Sums false positives, faults and observed time, merges detection quantiles with equal weight, and averages

@@ -6,7 +6,7 @@ import { Command, InvalidArgumentError, Option } from 'commander'
 import { SkeinError } from '../../../base/errors.js'
 import { nearest } from '../../../base/options/nearest.js'
 import { TIMER_DELAY_MAX_MS } from '../../../base/time/clock.js'
-import { EXIT, exitHelp } from '../../../cli/exit.js'
+import { EXIT, exitHelp, onEndingSignal } from '../../../cli/exit.js'
 import { printCodedFailure } from '../../../cli/failure.js'
 import { whole } from '../../../cli/flag-parser.js'
 import { linePrinter, type Print } from '../../../cli/line-printer.js'
@@ -65,7 +65,7 @@ export function accuracyCommand(): Command {
     .option(
       '--engines <names>',
       'A replays heartbeats, B simulates clusters, C runs live processes (default: all)',
-      listOf(ENGINES),
+      (value) => namesIn(value).map((name) => matchKnownName(name, ENGINES)),
     )
     .option('--detectors <names>', DETECTORS_HELP, namesIn)
     .option('--seed <number>', 'random seed', whole, 1)
@@ -80,7 +80,7 @@ export function accuracyCommand(): Command {
     .action(async function (this: Command, flags: AccuracyFlags) {
       if (flags.list === true) return printScenarios(flags.json)
       const scenarios = flags.scenarios ?? (showsOnlyShipped(flags) ? [SHIPPED.id] : SCENARIO_IDS)
-      const { engines = ENGINES, quick, seed, repeat, json, csv, report } = flags
+      const { engines = ENGINES, quick, seed, repeat } = flags
       expectOutputs(this, flags)
       const { engines: capableEngines, ...chosen } = await detectorsNamed(this, flags.detectors)
       const all = jobsOf({ scenarios, engines, quick, seed, repeat, ...chosen })
@@ -92,13 +92,7 @@ export function accuracyCommand(): Command {
           `error: only engine ${capableEngines.join(', ')} runs these detectors, and none of its scenarios is selected. See --list`,
         )
       const origin = { seed, ...(quick ? { isQuick: true } : {}) }
-      process.exitCode = await accuracy(jobs, {
-        details: flags.details,
-        json,
-        csv,
-        report,
-        origin,
-      })
+      process.exitCode = await accuracy(jobs, { ...flags, origin })
     })
 }
 
@@ -261,12 +255,12 @@ async function take(
   const stop = new AbortController()
   const onSignal = () => stop.abort()
   const timer = setTimeout(onSignal, seconds * 1000)
-  process.once('SIGINT', onSignal).once('SIGTERM', onSignal)
+  const unhook = onEndingSignal(onSignal)
   try {
     for await (const batch of client.record(stop.signal)) onBatch(batch)
   } finally {
     clearTimeout(timer)
-    process.off('SIGINT', onSignal).off('SIGTERM', onSignal)
+    unhook()
   }
 }
 
@@ -295,7 +289,7 @@ function replayCommand(): Command {
     )
     .addOption(zeroRttOption())
   return withOutputs(command).action(async function (this: Command, flags: ReplayFlags) {
-    const { trace, allowTruncated, oneClock, zeroRtt, json, csv, report } = flags
+    const { trace, allowTruncated, oneClock, zeroRtt } = flags
     expectOutputs(this, flags, [trace])
     const { detectors, modules } = await detectorsNamed(this, flags.detectors)
     const { A: replayed } = detectors === undefined ? { A: [] } : await detectorNames()
@@ -305,13 +299,7 @@ function replayCommand(): Command {
         `error: ${protocol} is a membership protocol and cannot replay a trace. Choose from ${replayed.join(', ')}`,
       )
     const job = { name: trace, trace, detectors, modules, allowTruncated, oneClock, zeroRtt }
-    process.exitCode = await accuracy([job], {
-      json,
-      details: true,
-      csv,
-      report,
-      origin: { trace },
-    })
+    process.exitCode = await accuracy([job], { ...flags, details: true, origin: { trace } })
   })
 }
 
@@ -325,11 +313,6 @@ const TRACE_HELP =
 
 /** Recognises a path: detector and scenario names contain no dot or slash. */
 const FILE = /[./\\]/
-
-/** Returns a parser for a comma-separated, case-insensitive list of known names. */
-function listOf<T extends string>(known: readonly T[]): (value: string) => T[] {
-  return (value) => namesIn(value).map((name) => matchKnownName(name, known))
-}
 
 function namesIn(value: string): string[] {
   const names = value.split(',').map((name) => name.trim())
@@ -372,7 +355,7 @@ async function detectorsNamed(
   command: Command,
   entries: readonly string[] | undefined,
 ): Promise<DetectorSelection> {
-  if (entries === undefined) return { engines: ['A', 'B', 'C'] }
+  if (entries === undefined) return { engines: ENGINES }
   const known = await detectorNames()
   try {
     const files = entries.filter((entry) => FILE.test(entry))
@@ -383,7 +366,7 @@ async function detectorsNamed(
     const { candidatesOf } = await import('../../accuracy/replay/candidates.js')
     await candidatesOf({ modules }, known.B)
     if (names.length === 0) return { modules, engines: ['A'] }
-    const engines = (['A', 'B', 'C'] as const).filter(
+    const engines = ENGINES.filter(
       (engine) =>
         (engine === 'A' && modules.length > 0) || known[engine].some((name) => detectors.includes(name)),
     )

@@ -3,7 +3,7 @@ import { randomBytes } from 'node:crypto'
 import { Command, InvalidArgumentError, Option } from 'commander'
 import { errorText } from '../../../base/errors.js'
 import type { Line } from '../../../cli/agent-lines.js'
-import { type EndingSignal, EXIT, exitHelp } from '../../../cli/exit.js'
+import { EXIT, exitHelp, onEndingSignal } from '../../../cli/exit.js'
 import { whole } from '../../../cli/flag-parser.js'
 import { stdoutSink } from '../../../cli/stdout.js'
 import { isLive, wantsColours } from '../../../cli/style.js'
@@ -52,26 +52,10 @@ export function demoCommand(): Command {
 
 function nodeCount(value: string): number {
   const nodes = whole(value)
-  if (nodes < NODES.min || nodes > NODES.max) {
-    throw new InvalidArgumentError(
-      `expected ${NODES.min} to ${NODES.max}: a majority must survive the loss of one`,
-    )
-  }
-  return nodes
-}
-
-/** Stops the agents before exiting on a signal. */
-function endOnSignal(fleet: DemoFleet, summary: Summary): () => void {
-  const onSignal = (signal: NodeJS.Signals) => {
-    summary.error = `interrupted by ${signal}`
-    void fleet.stop().finally(() => process.exit(EXIT[signal as EndingSignal]))
-  }
-  process.once('SIGINT', onSignal)
-  process.once('SIGTERM', onSignal)
-  return () => {
-    process.off('SIGINT', onSignal)
-    process.off('SIGTERM', onSignal)
-  }
+  if (nodes >= NODES.min && nodes <= NODES.max) return nodes
+  throw new InvalidArgumentError(
+    `expected ${NODES.min} to ${NODES.max}: a majority must survive the loss of one`,
+  )
 }
 
 /** Returns a writer that stops the agents and exits if the output fails. */
@@ -101,15 +85,14 @@ async function runDemo(flags: DemoFlags): Promise<number> {
   const report = reporter(flags, fleet, demoOutput(fleet, summary), sinceStartMs)
   fleet.onLine((agent, line) => report.event(agent, line))
   const board = new Board(fleet, report)
-  const unhook = endOnSignal(fleet, summary)
+  const unhook = onEndingSignal((signal) => {
+    unhook()
+    summary.error = `interrupted by ${signal}`
+    void fleet.stop().finally(() => process.exit(EXIT[signal]))
+  })
   try {
     // One port per node, plus one each for the restarted node and the duplicate.
     const ports = await freePorts(flags.nodes + 2)
-    const takePort = () => {
-      const port = ports.shift()
-      if (port === undefined) throw new Error('the demo has used up its ports')
-      return port
-    }
     const { nodes, quietMs } = flags
     const ctx: DemoContext = {
       fleet,
@@ -119,7 +102,7 @@ async function runDemo(flags: DemoFlags): Promise<number> {
       clusterName,
       stableAfterMs: STABLE_AFTER_MS,
       quietMs,
-      takePort,
+      takePort: () => ports.shift()!,
       showTable: () => board.show(),
     }
     const intro = `${nodes} agents of cluster ${clusterName} on 127.0.0.1; keepMajority waits for ${STABLE_AFTER_MS} ms of stability`

@@ -1,7 +1,8 @@
 /** Starts and stops the demo's agents, and waits for their events. No process outlives the demo. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import { systemClock } from '../../../base/time/clock.js'
 import { Deferred } from '../../../base/time/deferred.js'
+import { waitAtMost } from '../../../base/time/delays.js'
 import { withTimeout } from '../../../base/time/with-timeout.js'
 import type { Line } from '../../../cli/agent-lines.js'
 import { DemoAgent, type Stamped } from './demo-agent.js'
@@ -94,10 +95,7 @@ export class DemoFleet {
   async stop(): Promise<void> {
     const running = this.alive
     for (const agent of running) killNow(agent)
-    await Promise.race([
-      Promise.all(running.map((agent) => agent.exited)),
-      sleep(STOP_TIMEOUT_MS, undefined, { ref: false }),
-    ])
+    await waitAtMost(Promise.all(running.map((agent) => agent.exited)), systemClock, STOP_TIMEOUT_MS)
     process.off('exit', this.onExit)
   }
 

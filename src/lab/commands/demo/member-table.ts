@@ -27,25 +27,30 @@ export interface Departed {
 export function memberRows(states: readonly ClusterState[], departed: readonly Departed[]): MemberRow[] {
   const [view] = states
   if (view === undefined) return []
-  const rows = view.members.map((member) => ({
-    nodeId: member.nodeId,
-    address: formatAddress(member.address),
-    uid: member.uid,
-    membership: member.status,
-    reachability: verdict(states, member.uid),
-    note: view.leader?.uid === member.uid ? 'leader' : '',
-  }))
+  const rows = view.members.map((member) =>
+    rowOf(
+      member,
+      member.status,
+      verdict(states, member.uid),
+      view.leader?.uid === member.uid ? 'leader' : '',
+    ),
+  )
   const gone = departed
     .filter(({ member }) => !view.members.some((m) => m.uid === member.uid))
-    .map(({ member, cause }) => ({
-      nodeId: member.nodeId,
-      address: formatAddress(member.address),
-      uid: member.uid,
-      membership: 'removed' as const,
-      reachability: '-',
-      note: view.quarantined.some((q) => q.uid === member.uid) ? 'quarantined' : cause,
-    }))
+    .map(({ member, cause }) =>
+      rowOf(
+        member,
+        'removed',
+        '-',
+        view.quarantined.some((q) => q.uid === member.uid) ? 'quarantined' : cause,
+      ),
+    )
   return [...rows, ...gone].sort((a, b) => compareText(a.nodeId, b.nodeId) || compareText(a.uid, b.uid))
+}
+
+function rowOf(member: Member, membership: MemberStatus, reachability: string, note: string): MemberRow {
+  const { nodeId, address, uid } = member
+  return { nodeId, address: formatAddress(address), uid, membership, reachability, note }
 }
 
 /** Ignores the member's own view, in which it is always reachable. */
@@ -69,13 +74,6 @@ export type Paint = (text: string, row: MemberRow, column: (typeof HEADINGS)[num
 
 /** Lines of the table. `paint` may colour a cell that has already been padded. */
 export function memberLines(rows: readonly MemberRow[], paint: Paint = (text) => text): string[] {
-  const cells = rows.map((row) => [
-    row.nodeId,
-    row.address,
-    row.uid,
-    row.membership,
-    row.reachability,
-    row.note,
-  ])
+  const cells = rows.map((m) => [m.nodeId, m.address, m.uid, m.membership, m.reachability, m.note])
   return tableLines(HEADINGS, cells, (text, row, column) => paint(text, rows[row]!, HEADINGS[column]!))
 }

@@ -155,7 +155,7 @@ type Row = readonly [what: string, figure: string, target: string]
 
 /** Returns the available measurements, followed by the verdict. */
 export function summaryLines(summary: Summary): string[] {
-  const rows = [...formRows(summary), ...faultRows(summary), ...refusalRows(summary)]
+  const rows = rowsOf(summary).filter((row) => row !== undefined)
   const widths = [0, 1, 2].map((i) => Math.max(...rows.map((row) => row[i]!.length), 0))
   const verdict = summary.ok
     ? 'all steps passed'
@@ -167,62 +167,42 @@ export function summaryLines(summary: Summary): string[] {
   ]
 }
 
-function formRows({ nodes, transport, formMs, fdsBeyondNode, quiet }: Summary): Row[] {
-  const rows: Row[] = [['nodes, transport', `${nodes}, ${transport ?? 'not started'}`, '']]
-  if (formMs !== undefined) rows.push(['all up everywhere', ms(formMs), atMost(formMs, TARGETS.formMs, 'ms')])
-  if (typeof fdsBeyondNode === 'number') {
-    rows.push([
-      'extra file descriptors per agent',
-      `${fdsBeyondNode}`,
-      atMost(fdsBeyondNode, TARGETS.fdsBeyondNode, ''),
-    ])
-  }
-  if (quiet !== undefined)
-    rows.push([`false positives in ${quiet.ms} ms`, `${quiet.suspicionEvents}`, 'none'])
-  return rows
-}
-
-function faultRows(s: Summary): Row[] {
-  const rows: Row[] = []
-  if (s.detectKillMs !== undefined) {
-    rows.push([
-      'killed: unreachable everywhere',
-      ms(s.detectKillMs),
-      atMost(s.detectKillMs, TARGETS.detectKillMs, 'ms'),
-    ])
-  }
-  if (s.removeMs !== undefined) rows.push(['killed: removed everywhere', ms(s.removeMs), ''])
-  if (s.rejoinMs !== undefined) rows.push(['restarted: up everywhere', ms(s.rejoinMs), ''])
-  if (s.pauseDetectMs !== undefined) {
-    // The net transport tolerates longer pauses by design.
-    const target = s.transport === 'native' ? atMost(s.pauseDetectMs, TARGETS.pauseDetectMs, 'ms') : ''
-    rows.push(['paused: unreachable everywhere', ms(s.pauseDetectMs), target])
-  }
-  if (s.pauseHealMs !== undefined) rows.push(['resumed: reachable everywhere', ms(s.pauseHealMs), ''])
-  if (s.stall?.skipped !== undefined) rows.push(['blocked loop', 'skipped', s.stall.skipped])
-  else if (s.stall !== undefined) {
-    rows.push(['blocked loop: stalled events per observer', `${s.stall.stalledEvents}`, 'once'])
-    rows.push(['blocked loop: unreachable', `${s.stall.unreachableEvents}`, 'never'])
-  }
-  return rows
-}
-
-function refusalRows({ leaveMs, duplicate, stray }: Summary): Row[] {
-  const rows: Row[] = []
-  if (leaveMs !== undefined) rows.push(['left: removed everywhere, not quarantined', ms(leaveMs), ''])
-  if (duplicate !== undefined) rows.push(['duplicate nodeId', duplicate.code, 'member unaffected'])
-  for (const [reason, count] of Object.entries(stray ?? {})) {
-    rows.push([`stray connections closed as ${reason}`, `${count}`, ''])
-  }
-  return rows
-}
-
-function ms(value: number): string {
-  return `${Math.round(value)} ms`
+/** A measurement that is missing has no row. */
+function rowsOf(s: Summary): (Row | undefined)[] {
+  const { quiet, stall, duplicate } = s
+  const row = (what: string, value: number | null | undefined, target?: number, unit = ' ms') =>
+    typeof value === 'number'
+      ? ([what, `${Math.round(value)}${unit}`, atMost(value, target, unit)] as const)
+      : undefined
+  const stallRows = ({ skipped, stalledEvents, unreachableEvents }: NonNullable<typeof stall>): Row[] =>
+    skipped === undefined
+      ? [
+          ['blocked loop: stalled events per observer', `${stalledEvents}`, 'once'],
+          ['blocked loop: unreachable', `${unreachableEvents}`, 'never'],
+        ]
+      : [['blocked loop', 'skipped', skipped]]
+  // The net transport tolerates longer pauses by design.
+  const pauseTargetMs = s.transport === 'native' ? TARGETS.pauseDetectMs : undefined
+  return [
+    ['nodes, transport', `${s.nodes}, ${s.transport ?? 'not started'}`, ''],
+    row('all up everywhere', s.formMs, TARGETS.formMs),
+    row('extra file descriptors per agent', s.fdsBeyondNode, TARGETS.fdsBeyondNode, ''),
+    quiet && [`false positives in ${quiet.ms} ms`, `${quiet.suspicionEvents}`, 'none'],
+    row('killed: unreachable everywhere', s.detectKillMs, TARGETS.detectKillMs),
+    row('killed: removed everywhere', s.removeMs),
+    row('restarted: up everywhere', s.rejoinMs),
+    row('paused: unreachable everywhere', s.pauseDetectMs, pauseTargetMs),
+    row('resumed: reachable everywhere', s.pauseHealMs),
+    ...(stall === undefined ? [] : stallRows(stall)),
+    row('left: removed everywhere, not quarantined', s.leaveMs),
+    duplicate && ['duplicate nodeId', duplicate.code, 'member unaffected'],
+    ...Object.entries(s.stray ?? {}).map(
+      ([reason, count]): Row => [`stray connections closed as ${reason}`, `${count}`, ''],
+    ),
+  ]
 }
 
 /** Formats a target, and marks a miss. */
-function atMost(value: number, target: number, unit: string): string {
-  const text = `at most ${target} ${unit}`.trimEnd()
-  return value <= target ? text : `${text}: MISSED`
+function atMost(value: number, target: number | undefined, unit: string): string {
+  return target === undefined ? '' : `at most ${target}${unit}${value <= target ? '' : ': MISSED'}`
 }

@@ -1,6 +1,6 @@
 /** Maps the completion, failure or interruption of `skein load` to an exit code. */
 import { isSkeinError } from '../../../base/errors.js'
-import { ENDING_SIGNALS, type EndingSignal, EXIT } from '../../../cli/exit.js'
+import { EXIT, onEndingSignal } from '../../../cli/exit.js'
 import type { Failure } from '../../../cli/failure.js'
 import { type FailureKind, LiveFailure } from '../../live/live-failure.js'
 
@@ -35,11 +35,10 @@ const FAILURES: Readonly<Record<FailureKind, readonly [code: string, remedy?: st
 export async function endingOf(work: (signal: AbortSignal) => Promise<void>): Promise<Ending> {
   const stop = new AbortController()
   let signalled: number | undefined
-  const onSignal = (signal: NodeJS.Signals): void => {
-    signalled = EXIT[signal as EndingSignal]
+  const unhook = onEndingSignal((signal) => {
+    signalled = EXIT[signal]
     stop.abort()
-  }
-  for (const signal of ENDING_SIGNALS) process.on(signal, onSignal)
+  })
   try {
     await work(stop.signal)
     return { exit: signalled ?? EXIT.done }
@@ -47,7 +46,7 @@ export async function endingOf(work: (signal: AbortSignal) => Promise<void>): Pr
     const failure = failureOf(error as Error)
     return { exit: signalled ?? (isSkeinError(error) ? EXIT.notBegun : EXIT.failed), failure }
   } finally {
-    for (const signal of ENDING_SIGNALS) process.off(signal, onSignal)
+    unhook()
   }
 }
 

@@ -187,16 +187,8 @@ function addressError(
 function plansOf(flags: LoadFlags): readonly LoadPlan[] {
   const { nodes, sweep, scenario, timeout, processes, rest } = flags
   const { profile, program, programOptions, settings, dataDir, traffic = [], lateMs } = flags
-  const setup = {
-    profile,
-    program,
-    programOptions,
-    settings,
-    dataDir,
-    traffic,
-    lateMs,
-    downing: namedDowning(flags),
-  }
+  const downing = namedDowning(flags)
+  const setup = { profile, program, programOptions, settings, dataDir, traffic, lateMs, downing }
   const hasLimits = flags.expect !== undefined || flags.limits !== undefined
   const plan = { processes, setup, hasLimits, timeoutMs: 1000 * timeout, restMs: 1000 * rest }
   if (sweep === undefined) return [{ ...plan, nodes, scenarios: scenario }]
@@ -209,14 +201,8 @@ function namedDowning(flags: DowningFlags): NamedDowning | undefined {
   const { stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs, countRole: role } = flags
   const name = downingNameOf(flags)
   if (name === undefined) return undefined
-  const {
-    quorumSize,
-    referee,
-    downAllIfLessThan: downAllIfLessThanNodes,
-    downIfAlone,
-    leaseFile,
-    leaseTtlMs,
-  } = flags
+  const { quorumSize, referee, downIfAlone, leaseFile, leaseTtlMs } = flags
+  const downAllIfLessThanNodes = flags.downAllIfLessThan
   const times = { stableAfterMs, downAllWhenUnstableMs, downRemovalMarginMs }
   const others = { role, quorumSize, referee, downAllIfLessThanNodes, downIfAlone, leaseFile, leaseTtlMs }
   return { name, ...times, ...others }

@@ -14,16 +14,7 @@ import { LIMIT_USAGE } from '../../load/verdicts/limits.js'
 import { FLOW_USAGE, LATE_DEFAULT_MS, readFlow } from '../../load/work/flows.js'
 import { expectFolder } from '../expect-folder.js'
 import { endingOf } from './ending.js'
-import {
-  address,
-  configOf,
-  dilationIn,
-  hostConfigOf,
-  type LoadFlags,
-  limitsIn,
-  settingsIn,
-  type WrittenLimit,
-} from './flags.js'
+import { address, configOf, dilationIn, hostConfigOf, type LoadFlags, limitsIn, settingsIn } from './flags.js'
 import { LoadRunner } from './load.js'
 
 export function loadCommand(): Command {
@@ -76,7 +67,7 @@ function addTestFlags(command: Command): void {
       `fail unless this limit is met, such as '${LIMIT_USAGE}'; may be repeated`,
       append,
     )
-    .option('--limits <file>', 'file with one limit per line; may be repeated', appendLimits)
+    .option('--limits <file>', 'file with one limit per line; may be repeated', orUsageError(limitsIn))
     .option('--details', 'also print the membership work per node, by message type', false)
     .option('--json', 'print one JSON object per scenario', false)
     .option('--report <file.html>', 'write a self-contained HTML report')
@@ -144,10 +135,10 @@ ${exitHelp({
   SIGINT: 'interrupted',
 })}`
 
-function orUsageError<T>(read: (text: string) => T): (text: string) => T {
-  return (text) => {
+function orUsageError<A extends unknown[], T>(read: (...given: A) => T): (...given: A) => T {
+  return (...given) => {
     try {
-      return read(text)
+      return read(...given)
     } catch (error) {
       throw new InvalidArgumentError((error as Error).message)
     }
@@ -161,10 +152,6 @@ function append(text: string, before: readonly string[] = []): readonly string[]
 /** A repeated `--scenario` appends its steps, without the `form` that starts every parsed list. */
 function appendScenarios(text: string, before: readonly NamedScenario[]): readonly NamedScenario[] {
   return [...before, ...orUsageError(readScenarios)(text).slice(1)]
-}
-
-function appendLimits(file: string, before?: readonly WrittenLimit[]): readonly WrittenLimit[] {
-  return orUsageError((named) => limitsIn(named, before))(file)
 }
 
 function appendFlow(text: string, before?: readonly string[]): readonly string[] {

@@ -67,7 +67,7 @@ export function resultLines(result: LoadResult, paint: Paint, details: boolean):
       : []),
     ...(line.recoveryMs == null
       ? []
-      : [`  recovery: all nodes agreed ${durationText(line.recoveryMs)} after the restart`]),
+      : [`  recovery: all nodes agreed ${timeText(line.recoveryMs)} after the restart`]),
     ...trafficLines(result),
     ...(line.dilation === undefined ? [] : [`  ${bothTimesText(line)}`]),
     ...(line.busiestNode === undefined ? [] : [`  busiest node: ${nodeCpuText(line.busiestNode)}`]),

@@ -25,15 +25,8 @@ export function seedJson({ plan, answer, smaller, replay }: SeedReport): string 
   const skipped = skippedFaults.length === 0 ? {} : { skippedFaults }
   const violation = finding === undefined ? {} : { violation: finding, replay }
   const shrunk = smaller === undefined ? {} : { shrunk: { plan: smaller.plan, violation: smaller.finding } }
-  return JSON.stringify({
-    seed: plan.seed,
-    nodes: plan.nodes,
-    ...figures,
-    perNode,
-    ...skipped,
-    ...violation,
-    ...shrunk,
-  })
+  const { seed, nodes } = plan
+  return JSON.stringify({ seed, nodes, ...figures, perNode, ...skipped, ...violation, ...shrunk })
 }
 
 export function seedLines({ plan, answer, smaller, replay }: SeedReport, paint: Paint): string[] {
@@ -65,18 +58,8 @@ export function planCommand(plan: Plan): string {
 }
 
 export function summaryLine(summary: Summary, paint: Paint): string {
-  const {
-    seeds,
-    steps,
-    safetyViolations,
-    livenessViolations,
-    twoClustersRuns,
-    twoClustersMs,
-    twoOwnersRuns,
-    twoOwnersMs,
-    virtualMs,
-    wallMs,
-  } = summary
+  const { seeds, steps, safetyViolations, livenessViolations, virtualMs, wallMs } = summary
+  const { twoClustersRuns, twoClustersMs, twoOwnersRuns, twoOwnersMs } = summary
   const broken = safetyViolations + livenessViolations
   const verdict =
     broken === 0

@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { Command, InvalidArgumentError, Option } from 'commander'
-import { BadText, parseJson, readJsonText } from '../../../base/options/text-file.js'
+import { BadText, readJsonText } from '../../../base/options/text-file.js'
 import { type EndingSignal, EXIT, exitHelp } from '../../../cli/exit.js'
 import { whole } from '../../../cli/flag-parser.js'
 import { linePrinter } from '../../../cli/line-printer.js'
@@ -11,7 +11,7 @@ import { type Paint, painter, wantsColours } from '../../../cli/style.js'
 import { tableLines } from '../../../cli/table.js'
 import { durationText } from '../../../cluster/text/duration.js'
 import { PLAN_LIMITS, type Plan } from '../../sim/plan/plan.js'
-import { BadPlan, changeSettings, readPlan } from '../../sim/plan/read-plan.js'
+import { changeSettings, readPlan } from '../../sim/plan/read-plan.js'
 import { PLAN_DEFAULTS, SCENARIOS, type Scenario } from '../../sim/plan/scenarios.js'
 import type { OwnerExemption } from '../../sim/rules/owner-exemptions.js'
 import { expectFolder } from '../expect-folder.js'
@@ -243,13 +243,10 @@ function generatedPlans(
 
 function userPlan(command: Command, fileOrJson: string): Plans {
   const isJson = fileOrJson.trimStart().startsWith('{')
-  const plan = orError(command, `${isJson ? '' : `${fileOrJson}: `}the plan cannot be used`, () => {
-    const json = isJson ? fileOrJson.trim() : readJsonText(fileOrJson, PLAN_BYTES_MAX)
-    // Its syntax errors name the line.
-    parseJson(json)
-    return readPlan(json)
-  })
-  return { count: 1, isGiven: true, all: () => [plan].values(), replay: planCommand }
+  const plan = orError(command, `${isJson ? '' : `${fileOrJson}: `}the plan cannot be used`, () =>
+    readPlan(isJson ? fileOrJson.trim() : readJsonText(fileOrJson, PLAN_BYTES_MAX)),
+  )
+  return { count: 1, isGiven: true, all: () => [plan], replay: planCommand }
 }
 
 /** Applies `--set`. If that conflicts with the generated settings, applies it to the defaults instead. */
@@ -258,7 +255,7 @@ function withSettings(plan: Plan, set: SimulateFlags['set']): Plan {
   try {
     return { ...plan, settings: changeSettings(plan.settings, set) }
   } catch (error) {
-    if (!(error instanceof BadPlan)) throw error
+    if (!(error instanceof BadText)) throw error
     return { ...plan, settings: changeSettings(PLAN_DEFAULTS, set) }
   }
 }
@@ -268,7 +265,7 @@ function orError<T>(command: Command, what: string, read: () => T): T {
   try {
     return read()
   } catch (error) {
-    if (!(error instanceof BadPlan || error instanceof BadText)) throw error
+    if (!(error instanceof BadText)) throw error
     return command.error(`error: ${what}: ${error.message}`)
   }
 }
@@ -282,7 +279,7 @@ interface Plans {
   /** The user wrote the plan, so a fault without effect deserves a warning. Random plans have many. */
   readonly isGiven?: boolean
   /** Generates plans lazily, so that memory does not grow with their number. */
-  all(): Iterator<Plan>
+  all(): Iterable<Plan>
   /** The command that runs this plan again. */
   replay(plan: Plan): string
 }
@@ -333,15 +330,13 @@ async function simulate(plans: Plans, options: SimulateOptions): Promise<number>
   if (interrupted !== undefined)
     console.error(`interrupted: ${totals.counts.seeds} of ${counted(plans.count)} completed`)
   const summary = totals.summary(performance.now() - startedMs)
-  print(
-    json
-      ? [JSON.stringify(summary)]
-      : [
-          ...workLines(summary.perNode),
-          ...twoOwnersLines(summary.twoOwners, paint),
-          summaryLine(summary, paint),
-        ],
-  )
+  if (json) print([JSON.stringify(summary)])
+  else
+    print([
+      ...workLines(summary.perNode),
+      ...twoOwnersLines(summary.twoOwners, paint),
+      summaryLine(summary, paint),
+    ])
   if (interrupted !== undefined) return EXIT[interrupted]
   if (diagram !== undefined) await writeDiagram(diagram, diagramPlan)
   return totals.violated > 0 ? EXIT.failed : EXIT.done
@@ -356,7 +351,7 @@ interface RunListener {
 
 /** Resolves with the signal that has stopped the runs, if any. Violations already found are still reported. */
 function runPlans(
-  plans: Iterator<Plan>,
+  plans: Iterable<Plan>,
   { workers, shrink }: SimulateOptions,
   listener: RunListener,
 ): Promise<EndingSignal | undefined> {
@@ -368,8 +363,7 @@ function runPlans(
     listener.answered(job.plan, answer, isShrinking)
   }
   function* jobs(): Generator<Job> {
-    for (let next = plans.next(); !next.done; next = plans.next())
-      yield { plan: next.value, known: [...violatedRules], mayShrink: shrink }
+    for (const plan of plans) yield { plan, known: [...violatedRules], mayShrink: shrink }
   }
   const program = new URL('./worker.js', import.meta.url)
   return new WorkerPool<Job, WorkerMessage>(
@@ -415,10 +409,7 @@ function crashAnswer({ message }: Error): Answer {
 
 /** Reruns the plan to draw it. Reports on stderr, so that the summary stays the last line of stdout. */
 async function writeDiagram(file: string, plan: Plan | undefined): Promise<void> {
-  if (plan === undefined) {
-    console.error(`no diagram: no rule was broken`)
-    return
-  }
+  if (plan === undefined) return console.error('no diagram: no rule was broken')
   // Loaded lazily: otherwise only the workers need the simulator.
   const { diagramOf } = await import('../../sim/diagram/diagram.js')
   writeFileSync(file, await diagramOf(plan))

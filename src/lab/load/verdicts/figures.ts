@@ -17,15 +17,8 @@ const NESTED_COSTS = [
   'busiestNode.peakCpuMsPerSecond',
 ]
 const CALLS: Readonly<Record<Exclude<keyof CallFigures, 'why'>, true>> = {
-  ...{
-    calls: true,
-    perSecond: true,
-    late: true,
-    failed: true,
-    lost: true,
-    duplicates: true,
-    disordered: true,
-  },
+  ...{ calls: true, perSecond: true, late: true, failed: true, lost: true },
+  ...{ duplicates: true, disordered: true },
   ...{ p50Ms: true, p90Ms: true, p99Ms: true, p999Ms: true, maxMs: true },
 }
 const COSTS: Readonly<Record<Exclude<keyof Costs, 'busiestNode' | 'traffic'>, true>> = {
@@ -67,35 +60,11 @@ function pathsOf(path: string, value: unknown): string[] {
   return Object.entries(value).flatMap(([name, inner]) => pathsOf(`${path}.${name}`, inner))
 }
 
-export function figuresOf({
-  line,
-  downed,
-  users,
-  units,
-  stoodStillMs,
-  troubles,
-  counts,
-  atRest,
-  sustained,
-  findings,
-}: LoadResult): object {
+export function figuresOf(result: LoadResult): object {
+  const { line, downed, users, units, stoodStillMs, troubles, counts, atRest, sustained, findings } = result
   const { noticedMs, before, during, after, flows } = users ?? {}
-  return {
-    ...line,
-    downed: downed.length,
-    noticedMs,
-    stoodStillMs,
-    before,
-    during,
-    after,
-    flows,
-    atRest,
-    units,
-    troubles,
-    counts,
-    sustained,
-    findings,
-  }
+  const calls = { noticedMs, stoodStillMs, before, during, after, flows }
+  return { ...line, downed: downed.length, ...calls, atRest, units, troubles, counts, sustained, findings }
 }
 
 /** Returns null if the metric was not measured or the event never happened. */

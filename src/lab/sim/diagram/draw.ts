@@ -409,7 +409,7 @@ const KEYS: readonly (readonly [text: string, mark: string])[] = [
   ['rule broken', '<path class="violation" d="M8-7V8"/>'],
 ]
 const LEGEND_NOTE =
-  'Each lane has a node and its port. Upper band: membership. Lower band: reachability. The height of a colour is the share of the other nodes that see that state. A dot marks the target of an act. A fault "a | b" affects both directions, and "a \u2190 b" only the traffic to a. A fault with * did less than planned.'
+  'Each lane has a node and its port. Upper band: membership. Lower band: reachability. The height of a colour is the share of the other nodes that see that state. A dot marks the target of an act. A fault "a|b" affects both directions, and "a\u2190b" only the traffic to a. A fault with * did less than planned.'
 
 function legend(scale: Scale, top: number): { parts: string[]; bottom: number } {
   let [x, y] = [MARGIN, top]

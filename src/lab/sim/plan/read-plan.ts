@@ -1,5 +1,5 @@
 /** Parses and validates a plan in JSON. */
-import { jsonExcerpt } from '../../../base/options/text-file.js'
+import { BadText, jsonExcerpt, parseJson } from '../../../base/options/text-file.js'
 import { DOWNING_NAMES } from '../../../membership/downing/by-name.js'
 import {
   FAULT_KINDS,
@@ -12,11 +12,6 @@ import {
 } from './plan.js'
 import { PLAN_DEFAULTS } from './scenarios.js'
 
-/** The message names the field and the expected value. */
-export class BadPlan extends Error {
-  override readonly name = 'BadPlan'
-}
-
 /** The allowed values of enum settings. */
 const CHOICES: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> = {
   engine: ['native', 'typescript'],
@@ -26,18 +21,12 @@ const CHOICES: Readonly<Partial<Record<keyof PlanSettings, readonly string[]>>> 
   dataDir: ['kept', 'lost', 'none'],
 }
 
-/** Settings that are left out have their defaults. Throws `BadPlan`. */
+/** Settings that are left out have their defaults. Throws `BadText`. */
 export function readPlan(json: string): Plan {
-  let value: unknown
-  try {
-    value = JSON.parse(json)
-  } catch (error) {
-    throw new BadPlan(`it is not JSON: ${(error as Error).message}`)
-  }
-  const plan = readObject(value, 'the plan', ['seed', 'nodes', 'settings', 'faults', 'faultsMs'])
+  const plan = readObject(parseJson(json), 'the plan', ['seed', 'nodes', 'settings', 'faults', 'faultsMs'])
   const faults = plan['faults'] ?? []
   if (!Array.isArray(faults) || faults.length > PLAN_LIMITS.faultsMax)
-    throw new BadPlan(`faults: expected a list of at most ${PLAN_LIMITS.faultsMax}`)
+    throw new BadText(`faults: expected a list of at most ${PLAN_LIMITS.faultsMax}`)
   return {
     seed: readInteger(plan['seed'], 'seed', 0, 2 ** 32 - 1),
     nodes: readInteger(plan['nodes'], 'nodes', 1, PLAN_LIMITS.nodesMax),
@@ -47,7 +36,7 @@ export function readPlan(json: string): Plan {
   }
 }
 
-/** Returns `before` with the given overrides. Throws `BadPlan`. */
+/** Returns `before` with the given overrides. Throws `BadText`. */
 export function changeSettings(before: PlanSettings, value: unknown): PlanSettings {
   const given = readObject(value, 'settings', Object.keys(PLAN_DEFAULTS))
   for (const [name, setting] of Object.entries(given)) {
@@ -55,13 +44,13 @@ export function changeSettings(before: PlanSettings, value: unknown): PlanSettin
     if (choices !== undefined) oneOf(setting, `settings.${name}`, choices)
     else if (typeof PLAN_DEFAULTS[name as keyof PlanSettings] === 'boolean') {
       if (typeof setting !== 'boolean')
-        throw new BadPlan(`settings.${name} is ${jsonExcerpt(setting)}: expected true or false`)
+        throw new BadText(`settings.${name} is ${jsonExcerpt(setting)}: expected true or false`)
     } else if (typeof setting !== 'number' || !(setting >= 0 && setting <= PLAN_LIMITS.faultsMsMax))
-      throw new BadPlan(`settings.${name} is ${jsonExcerpt(setting)}: expected a number from 0`)
+      throw new BadText(`settings.${name} is ${jsonExcerpt(setting)}: expected a number from 0`)
   }
   const settings = { ...before, ...given }
   if (!isConsistent(settings))
-    throw new BadPlan(
+    throw new BadText(
       'settings: tombstoneKeepMs must be longer than joinTimeoutMs, and latencyMaxMs not below latencyMinMs',
     )
   readInteger(settings.seeds, 'settings.seeds', 1, PLAN_LIMITS.seedsMax)
@@ -96,25 +85,25 @@ function readObject(
   names: readonly string[],
 ): Readonly<Record<string, unknown>> {
   if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw new BadPlan(`${path}: expected an object`)
+    throw new BadText(`${path}: expected an object`)
   const unknown = Object.keys(value).find((name) => !names.includes(name))
-  if (unknown !== undefined) throw new BadPlan(`${path} has "${unknown}": expected only ${names.join(', ')}`)
+  if (unknown !== undefined) throw new BadText(`${path} has "${unknown}": expected only ${names.join(', ')}`)
   return value as Readonly<Record<string, unknown>>
 }
 
 function readInteger(value: unknown, path: string, min: number, max: number): number {
   if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max) return value as number
-  throw new BadPlan(`${path} is ${jsonExcerpt(value)}: expected a whole number from ${min} to ${max}`)
+  throw new BadText(`${path} is ${jsonExcerpt(value)}: expected a whole number from ${min} to ${max}`)
 }
 
 function oneOf<T extends string>(value: unknown, path: string, choices: readonly T[]): T {
   const found = choices.find((choice) => choice === value)
   if (found !== undefined) return found
-  throw new BadPlan(`${path} is ${jsonExcerpt(value)}: expected one of ${choices.join(', ')}`)
+  throw new BadText(`${path} is ${jsonExcerpt(value)}: expected one of ${choices.join(', ')}`)
 }
 
 /** Accepts numbers of nodes that never start, as in shrunk plans. The run reports them. */
 function readNodeNumbers(value: unknown, path: string): readonly number[] {
-  if (!Array.isArray(value)) throw new BadPlan(`${path}: expected a list of node numbers`)
+  if (!Array.isArray(value)) throw new BadText(`${path}: expected a list of node numbers`)
   return value.map((n, i) => readInteger(n, `${path}[${i}]`, 1, 2 * PLAN_LIMITS.faultsMax))
 }

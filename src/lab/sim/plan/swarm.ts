@@ -108,33 +108,17 @@ export function drawSettings(random: Random, nodes: number): PlanSettings {
 interface Intensity {
   /** The maximum number of faults that begin together. */
   readonly atOnceMax: number
-  readonly lastsMinMs: number
-  readonly lastsMaxMs: number
+  readonly lastsMs: readonly [min: number, max: number]
   /** The gap to the next fault: from the end of this one if sequential, else from its start. */
-  readonly gapMinMs: number
-  readonly gapMaxMs: number
+  readonly gapMs: readonly [min: number, max: number]
   readonly isSequential: boolean
 }
 
 const INTENSITIES: readonly Intensity[] = [
-  {
-    atOnceMax: 1,
-    lastsMinMs: 20_000,
-    lastsMaxMs: 45_000,
-    gapMinMs: 10_000,
-    gapMaxMs: 25_000,
-    isSequential: true,
-  },
-  {
-    atOnceMax: 3,
-    lastsMinMs: 1000,
-    lastsMaxMs: 45_000,
-    gapMinMs: 5000,
-    gapMaxMs: 25_000,
-    isSequential: true,
-  },
-  { atOnceMax: 2, lastsMinMs: 100, lastsMaxMs: 30_000, gapMinMs: 10, gapMaxMs: 15_000, isSequential: false },
-  { atOnceMax: 1, lastsMinMs: 100, lastsMaxMs: 20_000, gapMinMs: 10, gapMaxMs: 3000, isSequential: false },
+  { atOnceMax: 1, lastsMs: [20_000, 45_000], gapMs: [10_000, 25_000], isSequential: true },
+  { atOnceMax: 3, lastsMs: [1000, 45_000], gapMs: [5000, 25_000], isSequential: true },
+  { atOnceMax: 2, lastsMs: [100, 30_000], gapMs: [10, 15_000], isSequential: false },
+  { atOnceMax: 1, lastsMs: [100, 20_000], gapMs: [10, 3000], isSequential: false },
 ]
 
 function drawFaults(random: Random, nodes: number, seeds: number, faultsMs: number): Fault[] {
@@ -147,13 +131,12 @@ function drawFaults(random: Random, nodes: number, seeds: number, faultsMs: numb
     for (let left = randomInteger(random, 1, intensity.atOnceMax); left > 0; left--) {
       const kind = drawKind(random)
       if (kind === 'join') nodeCount += 1
-      const forMs = randomInteger(random, intensity.lastsMinMs, intensity.lastsMaxMs)
+      const forMs = randomInteger(random, ...intensity.lastsMs)
       const fault = drawFault(random, kind, atMs, forMs, nodeCount, seeds)
       faults.push(random() < 0.25 ? { ...fault, on: pick(random, TRIGGER_EVENTS) } : fault)
       longestMs = Math.max(longestMs, forMs)
     }
-    atMs +=
-      randomInteger(random, intensity.gapMinMs, intensity.gapMaxMs) + (intensity.isSequential ? longestMs : 0)
+    atMs += randomInteger(random, ...intensity.gapMs) + (intensity.isSequential ? longestMs : 0)
   }
   return faults
 }

@@ -1,5 +1,7 @@
 /** Spreads a swarm plan over zones and data centres, and adds faults of whole zones. */
+
 import { createRandom, pick, randomInteger } from '../../../base/time/random.js'
+import { fault } from './incidents.js'
 import type { Fault, Plan } from './plan.js'
 
 /** A separate random stream, so that the rest of the plan stays the same. */
@@ -26,13 +28,7 @@ export function withZones(plan: Plan): Plan {
     const kind = pick(random, ['cut', 'cut', 'cut', 'crash', 'deaf'] as const)
     // Separates the zone from one other zone, or from all.
     const others = kind !== 'crash' && random() < 0.3 ? inZone(zone + 1) : []
-    faults.push({
-      kind,
-      atMs: Math.floor(atMs),
-      forMs: randomInteger(random, 2000, 60_000),
-      nodes: inZone(zone),
-      others,
-    })
+    faults.push(fault(kind, Math.floor(atMs), randomInteger(random, 2000, 60_000), inZone(zone), others))
   }
   return { ...plan, settings, faults: [...plan.faults, ...faults].sort((a, b) => a.atMs - b.atMs) }
 }

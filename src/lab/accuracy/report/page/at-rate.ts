@@ -12,7 +12,7 @@ import {
 import type { Panel } from '../../summary/panel.js'
 import { rateOf, type Standing, standingsOf } from '../../summary/standing.js'
 import { horizontalAxis, timeAxis } from './axes.js'
-import { classOf, styleOf } from './series.js'
+import { intervalOf, lineOf, markerOf } from './series.js'
 
 const ROW_HEIGHT = 19
 const CHARACTER_WIDTH = 6.4
@@ -71,33 +71,15 @@ function marksOf(
   { name, detector, time, defaultMs }: Row,
   clampToAxis: (ms: number) => number,
 ): Plot.Markish[] {
-  const { colour, mark } = styleOf(detector)
-  const at = { y: () => name, className: `series ${classOf(detector)}` }
-  const reached = time.ms > 0 ? [clampToAxis(time.ms)] : []
-  const isEdge = time.edge !== undefined
+  const { className } = lineOf(detector)
+  const y = () => name
+  const [x1, x2, x] = [time.lowerMs, time.upperMs, time.ms].map(clampToAxis)
+  const usual = defaultMs > 0 ? [clampToAxis(defaultMs)] : []
+  const reached = time.ms > 0 ? [{ x, isBound: time.edge !== undefined }] : []
   return [
-    Plot.tickX(defaultMs > 0 ? [clampToAxis(defaultMs)] : [], {
-      ...at,
-      x: Number,
-      stroke: 'var(--muted)',
-      inset: 3,
-    }),
-    Plot.ruleY(Number.isFinite(time.lowerMs) ? [time] : [], {
-      ...at,
-      x1: clampToAxis(time.lowerMs),
-      x2: clampToAxis(time.upperMs),
-      stroke: colour,
-      strokeWidth: 3,
-      strokeOpacity: 0.45,
-    }),
-    Plot.dot(reached, {
-      ...at,
-      x: Number,
-      symbol: mark,
-      r: 4.5,
-      fill: isEdge ? 'var(--page)' : colour,
-      stroke: isEdge ? colour : 'var(--page)',
-    }),
+    Plot.tickX(usual, { x: Number, y, stroke: 'var(--muted)', inset: 3, className }),
+    Plot.ruleY(Number.isFinite(time.lowerMs) ? [time] : [], { ...intervalOf(detector), x1: x1!, x2: x2!, y }),
+    Plot.dot(reached, { ...markerOf(detector), x: 'x', y, r: 4.5 }),
   ]
 }
 

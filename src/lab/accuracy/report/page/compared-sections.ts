@@ -11,7 +11,7 @@ import { conditionsText, type Panel, panelsOf } from '../../summary/panel.js'
 import { settingShown } from '../../summary/standing.js'
 import { drawAtRate } from './at-rate.js'
 import { horizontalAxis, timeAxis } from './axes.js'
-import { classOf, styleOf } from './series.js'
+import { lineOf } from './series.js'
 import { drawTradeOff, FALSE_POSITIVES, type Measure, SUSPECTED_SHARE, sharedAxis } from './trade-off.js'
 
 export function comparedSections(
@@ -89,19 +89,9 @@ function drawDistributions(panel: Panel, width: number): Element {
     y: { domain: [0, 100], label: '↑ % of all crashes detected', grid: true, percent: true, ticks: 5 },
     marks: [
       horizontalAxis(x, timeText, 'time since the crash'),
-      curves.map((points) => {
-        const [{ detector }] = points as [Point]
-        const { colour, dashes } = styleOf(detector)
-        return Plot.line(points, {
-          x: 'timeMs',
-          y: 'share',
-          stroke: colour,
-          strokeWidth: 1.75,
-          strokeDasharray: dashes,
-          clip: true,
-          className: `series ${classOf(detector)}`,
-        })
-      }),
+      curves.map((points) =>
+        Plot.line(points, { ...lineOf(points[0]!.detector), x: 'timeMs', y: 'share', clip: true }),
+      ),
       Plot.tip(
         all,
         Plot.pointer({

@@ -18,7 +18,7 @@ import { atBudget, bestAtBudget, winnerOf } from '../../summary/standing.js'
 import { horizontalAxis, logAxis } from './axes.js'
 import { titleOf } from './compared-sections.js'
 import { drawRankings, type RankedValue, type Ranking } from './ranking.js'
-import { classOf, styleOf } from './series.js'
+import { lineOf, markerOf } from './series.js'
 
 export function protocolSections(
   results: readonly AccuracyResult[],
@@ -244,18 +244,8 @@ function stepsOf(results: readonly AccuracyResult[]): Step[] {
 }
 
 function curveOf(detector: string, steps: readonly Step[]): Plot.Markish[] {
-  const { colour, mark, dashes } = styleOf(detector)
-  const at = { x: 'concurrent', y: 'rate', className: `series ${classOf(detector)}` } as const
-  return [
-    Plot.line(steps, { ...at, stroke: colour, strokeWidth: 1.75, strokeDasharray: dashes }),
-    Plot.dot(steps, {
-      ...at,
-      symbol: mark,
-      r: 5,
-      fill: ({ isBound }: Step) => (isBound ? 'var(--page)' : colour),
-      stroke: ({ isBound }: Step) => (isBound ? colour : 'var(--page)'),
-    }),
-  ]
+  const at = { x: 'concurrent', y: 'rate' } as const
+  return [Plot.line(steps, { ...lineOf(detector), ...at }), Plot.dot(steps, { ...markerOf(detector), ...at })]
 }
 
 /** Draws one detector's heat map by pause and run length. The darkest shade is `rateMax`. */

@@ -3,7 +3,7 @@ import * as Plot from '@observablehq/plot'
 import { element } from '../../../../operate/page/element.js'
 import { groupBy } from '../../../report/group.js'
 import { horizontalAxis, type LogAxis, logAxis } from './axes.js'
-import { classOf, styleOf } from './series.js'
+import { intervalOf, markerOf } from './series.js'
 
 export interface RowName {
   readonly name: string
@@ -136,30 +136,10 @@ function nameMarks(rows: readonly Row[], dx: number): Plot.Markish[] {
 function markers(placed: readonly Placed[], rows: readonly Row[]): Plot.Markish[] {
   const y = ({ row, lane }: Placed): number => rows[row]!.middle + lane * LANE_HEIGHT
   return [
-    ...[...groupBy(placed, ({ detector }) => detector)].map(([detector, own]) => {
-      const { colour, mark } = styleOf(detector)
-      const className = `series ${classOf(detector)}`
-      return [
-        Plot.ruleY(own, {
-          y,
-          x1: 'from',
-          x2: 'until',
-          stroke: colour,
-          strokeWidth: 3,
-          strokeOpacity: 0.45,
-          className,
-        }),
-        Plot.dot(own, {
-          x: 'value',
-          y,
-          symbol: mark,
-          r: MARK_RADIUS,
-          fill: ({ isBound }: Placed) => (isBound === true ? 'var(--page)' : colour),
-          stroke: ({ isBound }: Placed) => (isBound === true ? colour : 'var(--page)'),
-          className,
-        }),
-      ]
-    }),
+    ...[...groupBy(placed, ({ detector }) => detector)].map(([detector, own]) => [
+      Plot.ruleY(own, { ...intervalOf(detector), x1: 'from', x2: 'until', y }),
+      Plot.dot(own, { ...markerOf(detector), x: 'value', y, r: MARK_RADIUS }),
+    ]),
     Plot.tip(placed, Plot.pointer({ x: 'value', y, title: 'title', fontSize: 12 })),
   ]
 }

@@ -57,6 +57,35 @@ export function styleOf(detector: string): SeriesStyle {
   return { colour: `var(--${family})`, mark, dashes }
 }
 
+/** The options of a detector's line. */
+export function lineOf(detector: string) {
+  const { colour, dashes } = styleOf(detector)
+  return {
+    stroke: colour,
+    strokeWidth: 1.75,
+    strokeDasharray: dashes,
+    className: `series ${classOf(detector)}`,
+  }
+}
+
+/** The options of a detector's confidence interval. */
+export function intervalOf(detector: string) {
+  return { ...lineOf(detector), strokeWidth: 3, strokeDasharray: SOLID, strokeOpacity: 0.45 }
+}
+
+/** The options of a detector's markers. That of a bound is hollow. */
+export function markerOf(detector: string) {
+  const { colour, mark } = styleOf(detector)
+  type Marked = { readonly isBound?: boolean }
+  return {
+    symbol: mark,
+    r: 5,
+    fill: ({ isBound }: Marked) => (isBound ? 'var(--page)' : colour),
+    stroke: ({ isBound }: Marked) => (isBound ? colour : 'var(--page)'),
+    className: lineOf(detector).className,
+  }
+}
+
 /** Sorts detectors by family, with custom detectors last. */
 export function inOrder(detectors: Iterable<string>): string[] {
   const order = Object.keys(STYLES)

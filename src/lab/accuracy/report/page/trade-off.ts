@@ -6,7 +6,7 @@ import { countText, falsePositivesText, settingsText, shareText, timeText } from
 import type { Panel, Series } from '../../summary/panel.js'
 import { standingsOf } from '../../summary/standing.js'
 import { type Domain, horizontalAxis, type LogAxis, logAxis, timeAxis } from './axes.js'
-import { classOf, styleOf } from './series.js'
+import { lineOf, markerOf } from './series.js'
 
 /** The metric on the y axis. */
 export interface Measure {
@@ -114,8 +114,7 @@ function pointsOf({ detector, settings, standard }: Series, { measured, upper }:
 function curveMarks(points: readonly Point[], isInside: (point: Point) => boolean): Plot.Markish[] {
   const [first] = points
   if (first === undefined) return []
-  const { colour, mark, dashes } = styleOf(first.detector)
-  const className = `series ${classOf(first.detector)}`
+  const { stroke: colour, strokeDasharray: dashes, className } = lineOf(first.detector)
   const defaultPoints = points.filter((point) => point.isStandard && isInside(point))
   const observedPoints = points.filter(({ isBound }) => !isBound)
   const boundPoints = points.filter(({ isBound }) => isBound)
@@ -139,14 +138,7 @@ function curveMarks(points: readonly Point[], isInside: (point: Point) => boolea
     // Upper bounds get a separate line. A joined curve would appear to rise where false positives end.
     Plot.line(boundPoints, { ...at, strokeWidth: 1, strokeOpacity: 0.5 }),
     Plot.ruleX(defaultPoints, { x: 'x', y1: 'y', y2: 'upper', stroke: colour, className, clip: true }),
-    Plot.dot(defaultPoints, {
-      ...at,
-      clip: false,
-      symbol: mark,
-      r: 5,
-      fill: ({ isBound }: Point) => (isBound ? 'var(--page)' : colour),
-      stroke: ({ isBound }: Point) => (isBound ? colour : 'var(--page)'),
-    }),
+    Plot.dot(defaultPoints, { ...markerOf(first.detector), x: 'x', y: 'y' }),
   ]
 }
 

@@ -15,8 +15,8 @@ interface Stray {
   readonly what: string
   readonly bytes: Uint8Array
   readonly reason: BadInputReason
-  /** Whether the client closes its side after sending, as a crashing client would. */
-  readonly hangsUp: boolean
+  /** The client closes its side after sending, as a crashing client would. */
+  readonly hangsUp?: true
 }
 
 /** Sends each invalid input to one agent, and compares all agents' states before and after. */
@@ -61,9 +61,8 @@ function straysFor({ clusterName }: DemoContext, target: DemoAgent): Stray[] {
       what: 'an HTTP request',
       bytes: Buffer.from('GET / HTTP/1.1\r\nHost: skein\r\n\r\n'),
       reason: 'frameTooLarge',
-      hangsUp: false,
     },
-    { what: 'garbage', bytes: garbage(), reason: 'badMagic', hangsUp: false },
+    { what: 'garbage', bytes: garbage(), reason: 'badMagic' },
     {
       what: 'a truncated frame',
       bytes: validHello.subarray(0, validHello.length - 7),
@@ -74,13 +73,11 @@ function straysFor({ clusterName }: DemoContext, target: DemoAgent): Stray[] {
       what: 'a length of 4 GB',
       bytes: Uint8Array.of(0xff, 0xff, 0xff, 0xff, 1, 2, 3, 4),
       reason: 'frameTooLarge',
-      hangsUp: false,
     },
     {
       what: "another cluster's name",
       bytes: hello(`not-${clusterName}`, target.port),
       reason: 'clusterMismatch',
-      hangsUp: false,
     },
   ]
 }
