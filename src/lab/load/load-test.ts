@@ -170,14 +170,17 @@ export class LoadTest {
     const { cluster, beatIntervalMs } = this.parts
     const { atMs, remark = '', hasFailed = false } = outcome
     const { clusterMs, realMs } = cluster.elapsed()
-    const unmeasured = cluster.hosts.filter(
-      (own) => !own.isStopped && !collected.some(({ host }) => host === own),
-    )
+    const unmeasured = cluster.hosts.map((own) => {
+      const observed = collected.find(({ host }) => host === own)?.collected.observed
+      if (own.isStopped) return 0
+      if (observed === undefined) return own.places.length
+      return Math.max(0, own.nodes.length - observed.agreedMs.length - observed.disagreeing)
+    })
     return resultOf(
       {
         scenario: this.scenario,
         nodes: cluster.members,
-        unmeasured: unmeasured.reduce((sum, { places }) => sum + places.length, 0),
+        unmeasured: unmeasured.reduce((sum, count) => sum + count, 0),
         atMs,
         remark,
         ok: !hasFailed,

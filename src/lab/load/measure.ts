@@ -18,7 +18,7 @@ export interface Outcome {
   readonly scenario: string
   /** The member count, including unreachable members. */
   readonly nodes: number
-  /** Nodes whose process delivered no measurements. They count as not converged. */
+  /** Nodes that have not started, or whose process delivered no measurements. They count as not converged. */
   readonly unmeasured?: number
   /** The origin of convergence times, on the test clock. */
   readonly atMs: number

@@ -162,6 +162,16 @@ it('enforces --timeout on an unresponsive process and keeps its measurements', a
   expect(kept.results[0]!.users!.during.calls).toBeGreaterThan(0)
 }, 100_000)
 
+it.concurrent('counts a node that never starts as not converged', async ({ expect }) => {
+  const results = join(root, 'unstarted')
+  const program = file(
+    'unstarted.mjs',
+    'export const setup = (_, { index }) => index > 0 && new Promise(() => {})',
+  )
+  expect(await new SkeinProcess([...TWO_NODES, '--program', program, '--results', results]).ended).toBe(1)
+  expect(keptIn(results).results).toMatchObject([{ isTimedOut: true, agreedMs: [], unconverged: 2 }])
+}, 100_000)
+
 it.concurrent('restarts the seeds that have a role, with one TLS certificate for all nodes', async ({
   expect,
 }) => {

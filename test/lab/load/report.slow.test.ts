@@ -41,7 +41,7 @@ describe.skipIf(!hasChromium)('the load report', { timeout: 180_000 }, () => {
     )
     await page.locator('#users svg').first().waitFor()
     expect(await page.textContent('#verdict')).toBe(
-      'Failed: partition.downed==0 measured 2 in partition:6|2:30s (1 of 1 limit check failed); 20 of 20,000 calls failed.',
+      'Failed: partition.downed==0 was not met in partition:6|2:30s (2); 1 of 1 limit check failed; 20 of 20,000 calls failed.',
     )
     const { y, height } = (await page.locator('#answers').boundingBox())!
     expect(y + height).toBeLessThan(900)
@@ -82,7 +82,7 @@ describe.skipIf(!hasChromium)('the load report', { timeout: 180_000 }, () => {
       ),
     )
     expect(curve! / grid!).toBeCloseTo(17 / 30)
-    expect(await page.textContent('#agreement')).toContain('only 17 of 30 nodes converged')
+    expect(await page.textContent('#agreement')).toContain('17 of 30 nodes converged')
     expect(await page.textContent('#sizes .keys')).toBe('node-30 was killed')
     expect(await page.textContent('#timeline .missed')).toBe('1.0 snot every node detected the failure')
   })

@@ -140,7 +140,7 @@ describe('the headline', () => {
     expect(
       summaryOf(measured([result({ ok: false })], { verdicts, breakdown: 'a timeout' })).verdict,
     ).toMatch(
-      /^Failed: form.lastMs<5 measured 1,234 in cluster formation \(1 of 2 limit checks failed\); the test was aborted/,
+      /^Failed: form.lastMs<5 was not met in cluster formation \(1,234\); 1 of 2 limit checks failed; the test was aborted/,
     )
   })
 

@@ -252,7 +252,8 @@ function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'
     ...(results.some(sparesOwners) ? [AIM_NOTE] : []),
   ]
   const failures = [
-    ...(broken.length === 0 ? [] : [`${brokenText(broken, results)} (${broken.length} of ${checks} failed)`]),
+    ...brokenTexts(broken, results),
+    ...(broken.length === 0 ? [] : [`${broken.length} of ${checks} failed`]),
     ...(breakdown === undefined ? [] : [`the test was aborted: ${breakdown}`]),
     ...where('the cluster did not converge', ({ line, isTimedOut }) => !line.ok && isTimedOut !== true),
     ...judgements.flatMap(({ failure }) => failure ?? []),
@@ -297,14 +298,16 @@ function headlineOf(measured: Measured, nameOf: NameOf): Omit<Summary, 'answers'
 }
 
 /** Gives the first failed check of each limit. The table of limits has the others. */
-function brokenText(broken: readonly Verdict[], results: readonly LoadResult[]): string {
+function brokenTexts(broken: readonly Verdict[], results: readonly LoadResult[]): string[] {
   const firsts = [...groupBy(broken, ({ limit }) => limit).values()].map(([first]) => first)
   const sizeText = ({ size }: Verdict) =>
     results.some((one) => one.size !== size) ? ` at ${size} nodes` : ''
   return firsts
     .slice(0, LIMITS_NAMED_MAX)
-    .map((one) => `${one.limit} measured ${valueText(one)} in ${scenarioText(one.scenario)}${sizeText(one)}`)
-    .join(', ')
+    .map(
+      (one) =>
+        `${one.limit} was not met in ${scenarioText(one.scenario)}${sizeText(one)} (${valueText(one)})`,
+    )
 }
 
 function sparesOwners({ line, units }: LoadResult): boolean {

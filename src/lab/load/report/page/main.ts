@@ -136,7 +136,7 @@ function drawSizes(result: LoadResult, width: number): Element {
 }
 
 function convergedText({ agreedMs: { length }, unconverged }: LoadResult): string {
-  return `only ${wholeText(length)} of ${wholeText(length + unconverged)} nodes converged`
+  return `${wholeText(length)} of ${wholeText(length + unconverged)} nodes converged`
 }
 
 /** Plots convergence, with one curve per cluster size. An incomplete curve runs to the end of its scenario. */
