@@ -29,7 +29,7 @@ export function serveParent(controlled: Controlled): { stop(): void } {
     const reply = answer(controlled, request.id, request)
     if (!process.connected) return
     process.send?.(reply, undefined, undefined, () => {
-      if (request.cmd === 'block') blockLoop(Math.min(request.ms, BLOCK_MS_MAX))
+      if (request.cmd === 'block') block(request.ms)
     })
   }
   const onDisconnect = () => process.exit(1)
@@ -58,9 +58,8 @@ function answer(controlled: Controlled, id: number, command: ParentCommand): Par
   }
 }
 
-/** Injects a blocked event loop. */
-export function blockLoop(ms: number): void {
-  const untilMs = performance.now() + ms
+function block(ms: number): void {
+  const untilMs = performance.now() + Math.min(ms, BLOCK_MS_MAX)
   while (performance.now() < untilMs) {
     // Deliberate busy wait.
   }

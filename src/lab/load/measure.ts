@@ -54,10 +54,8 @@ export function resultOf(
   const nonVictims = collected.filter(({ isVictim }) => !isVictim)
   const loopLagP99Ms = Math.round(Math.max(0, ...nonVictims.map((host) => host.costs.loopLagP99Ms)))
   const bytes = spreadOf(costs, (node) => node.bytes)
-  const suspected = suspectedAmong(
-    nonVictims.flatMap((host) => host.observed.suspicions),
-    outcome,
-  )
+  const suspicions = nonVictims.flatMap((host) => host.observed.suspicions)
+  const suspected = suspectedAmong(suspicions, outcome)
   const cpuMsPerSecond = sum(costs, ({ cpuMs, elapsedMs }) => (1000 * cpuMs) / elapsedMs)
   return {
     line: {

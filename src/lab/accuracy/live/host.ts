@@ -2,9 +2,7 @@
  * The entry point of a process that runs nodes for `live-cluster.ts`. It executes its parent's commands and
  * exits with the parent.
  */
-
 import { setTimeout as sleep } from 'node:timers/promises'
-import { blockLoop } from '../../../cli/agent-control.js'
 import { joinAsMember } from '../../../cluster/join-as-member.js'
 import type { Membership } from '../../../cluster/membership.js'
 import { manual } from '../../../membership/downing/strategies/manual.js'
@@ -24,8 +22,15 @@ const events: DetectorEvent[] = []
 
 // The second callback runs after the reply is sent, so the parent learns when a block starts.
 serveCommands<HostCommand, HostAnswer>(answer, (command) => {
-  if (command.cmd === 'block') blockLoop(command.ms)
+  if (command.cmd === 'block') block(command.ms)
 })
+
+function block(ms: number): void {
+  const untilMs = sharedClockMs() + ms
+  while (sharedClockMs() < untilMs) {
+    // This busy loop is the injected fault.
+  }
+}
 
 async function answer(command: HostCommand): Promise<HostAnswer> {
   switch (command.cmd) {

@@ -2,6 +2,7 @@
 import * as Plot from '@observablehq/plot'
 import { element } from '../../../../operate/page/element.js'
 import { countText, timeText } from '../../../../operate/page/format.js'
+import { groupBy } from '../../../report/group.js'
 import { type Drawing, show } from '../../../report/page/drawing.js'
 import { embeddedData } from '../../../report/page/embedded-data.js'
 import { fillPage } from '../../../report/page/fill-page.js'
@@ -29,13 +30,10 @@ export function main(): void {
   const report = embeddedData<LoadReport>()
   const { run, results, growth, summary } = report
 
-  const scenarios = [...new Set(results.map(({ line }) => line.scenario))].map((scenario) => ({
-    scenario,
-    results: results.filter(({ line }) => line.scenario === scenario),
-  }))
+  const scenarios = [...groupBy(results, ({ line }) => line.scenario)]
 
   const sizes = scenarios.map(
-    ({ scenario, results }): Drawing => ({
+    ([scenario, results]): Drawing => ({
       title: scenario,
       cases: results.map((result) => ({
         name: `${result.line.nodes} nodes`,
@@ -46,16 +44,13 @@ export function main(): void {
 
   /** Omits scenarios in which all nodes had the expected view from the start. */
   const agreement = scenarios
-    .filter(({ results }) =>
+    .filter(([, results]) =>
       results.some(({ agreedMs, unconverged }) => unconverged > 0 || agreedMs.at(-1)! > 0),
     )
     .map(
-      ({ scenario, results }): Drawing => ({
+      ([scenario, results]): Drawing => ({
         title: scenario,
-        text: results
-          .filter(({ unconverged }) => unconverged > 0)
-          .map(convergedText)
-          .join('; '),
+        text: results.flatMap(shortfallText).join('; '),
         cases: [{ name: scenario, draw: (width) => drawAgreement(results, width) }],
       }),
     )
@@ -135,8 +130,8 @@ function drawSizes(result: LoadResult, width: number): Element {
   return element('div', {}, plot, element('p', { class: 'keys' }, ...events.keys))
 }
 
-function convergedText({ agreedMs: { length }, unconverged }: LoadResult): string {
-  return `${wholeText(length)} of ${wholeText(length + unconverged)} nodes converged`
+function shortfallText({ agreedMs: { length }, unconverged }: LoadResult): string[] {
+  return unconverged > 0 ? [`${wholeText(length)} of ${wholeText(length + unconverged)} nodes converged`] : []
 }
 
 /** Plots convergence, with one curve per cluster size. An incomplete curve runs to the end of its scenario. */
@@ -340,9 +335,8 @@ function answerCards(answers: readonly Answer[]): HTMLElement[] {
 /** Shows one row per limit, failed limits first, with its value in each scenario. */
 function limitsTable(verdicts: readonly Verdict[]): HTMLElement[] {
   const isSweep = new Set(verdicts.map(({ size }) => size)).size > 1
-  const rows = [...new Set(verdicts.map(({ limit }) => limit))]
-    .map((limit) => ({ limit, all: verdicts.filter((verdict) => verdict.limit === limit) }))
-    .map((row) => ({ ...row, holds: row.all.every(({ holds }) => holds) }))
+  const rows = [...groupBy(verdicts, ({ limit }) => limit)]
+    .map(([limit, all]) => ({ limit, all, holds: all.every(({ holds }) => holds) }))
     .sort((a, b) => Number(a.holds) - Number(b.holds))
   const measuredText = (verdict: Verdict): string =>
     `${verdict.scenario}${isSweep ? ` of ${verdict.size}` : ''}: ${valueText(verdict)}${verdict.holds ? '' : ' ✗'}`
