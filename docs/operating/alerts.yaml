@@ -134,21 +134,21 @@ groups:
       # In the next two alerts, `for` is as long as the range, so that one burst of errors is not enough.
       - alert: SkeinHandlerFailing
         expr: >-
-          max by (skein_cluster, skein_node, unit, type) (rate(skein_call_errors_total{direction="in", code="ERR_SKEIN_REMOTE_ERROR"}[2m]))
+          max by (skein_cluster, skein_node, unit, type) (sum without (code) (rate(skein_call_errors_total{direction="in"}[2m])))
           / max by (skein_cluster, skein_node, unit, type) (rate(skein_call_duration_seconds_count{direction="in"}[2m]))
           > 0.05
         for: 2m
         labels:
           severity: warning
         annotations:
-          summary: 'The handler of {{ $labels.type }} on {{ $labels.skein_node }} throws for {{ $value | humanizePercentage }} of its calls'
+          summary: 'The handler of {{ $labels.type }} on {{ $labels.skein_node }} fails for {{ $value | humanizePercentage }} of its calls'
           runbook: >-
             The log of that node has the error with its stack, and `skein call` repeats a call. If the error is
             an ordinary answer, such as "not found", declare it in the message type, and it no longer counts.
 
       - alert: SkeinCallsFailing
         expr: >-
-          max by (skein_cluster, skein_node, unit, type) (rate(skein_call_errors_total{direction="out", code!~"ERR_SKEIN_REMOTE_ERROR|ERR_SKEIN_ABORTED"}[2m]))
+          max by (skein_cluster, skein_node, unit, type) (sum without (code) (rate(skein_call_errors_total{direction="out", code!~"ERR_SKEIN_REMOTE_ERROR|ERR_SKEIN_ABORTED"}[2m])))
           / max by (skein_cluster, skein_node, unit, type) (rate(skein_call_duration_seconds_count{direction="out"}[2m]))
           > 0.05
         for: 2m
@@ -158,7 +158,7 @@ groups:
           summary: '{{ $value | humanizePercentage }} of the calls of {{ $labels.type }} from {{ $labels.skein_node }} time out or are refused'
           runbook: >-
             These calls have failed after all their retries. The label `code` of skein_call_errors_total gives
-            the cause, and the dashboard quotes the error if most calls fail. Without a cluster,
+            the cause, and the dashboard quotes the error. Without a cluster,
             skein_instance_call_errors_total and skein_instance_call_duration_seconds show which instance fails
             or is slow, and the caller's log says why it cannot connect.
 
@@ -175,7 +175,7 @@ groups:
             network, or remove the address. For stalled, look for a blocked event loop. For connecting, look for
             a `setup` that does not end.
 
-      # In the next three alerts, the range bridges restarts and moves of a unit, which reset its metric.
+      # In the next five alerts, the range bridges restarts and moves of a unit, which reset its metric.
       - alert: SkeinWorkWaiting
         expr: max by (skein_cluster) (max_over_time(skein_work_wait_seconds{reason!="holder"}[1m])) > 5
         for: 3m
@@ -187,6 +187,16 @@ groups:
             Their calls wait or time out. `skein explain` names them under "waiting", with the cause: for
             example an owner that does not answer, saved state that is missing, code that fails to start, or no
             member that declares them.
+
+      - alert: SkeinWorkFailing
+        expr: max by (skein_cluster, reason) (max_over_time(skein_work_failing[1m])) > 0
+        for: 3m
+        labels:
+          severity: warning
+        annotations:
+          summary: 'Subscribers, units, entities or sessions of {{ $labels.skein_cluster }} keep failing: {{ $labels.reason }}'
+          runbook: >-
+            `skein explain` names them with their errors, and the log of their node has the stacks.
 
       - alert: SkeinSavesFailing
         expr: max by (skein_cluster, name) (max_over_time(skein_saves_failing[1m])) > 0

@@ -5,6 +5,7 @@ import { namesOf, Reader } from '../base/options/reader.js'
 import { encodeHeaders } from '../messaging/headers.js'
 import * as json from '../wire/json.js'
 import { WITHOUT_RECEIPTS } from '../wire/previous-release.js'
+import type { EntityQuery, EntitySurvey } from './diagnostics/entity-load.js'
 
 /** An entity's saved state, as plain JSON data. It has `state` or `base64`, unless it has only messages or keys. */
 export interface StoredEntity {
@@ -147,8 +148,10 @@ export interface StoredName {
   readonly isDeclared: boolean
 }
 
-/** What the `entities` command needs of `cluster.operator` in addition. It is not public. */
+/** What the `entities` command and the dashboard need of `cluster.operator` in addition. It is not public. */
 export interface NamingOperator {
+  /** Rejects like `ownership`. */
+  survey(query: EntityQuery): Promise<EntitySurvey>
   storedNames(): Promise<readonly StoredName[]>
   /** Exports all those names as one cut. */
   exportAll(onStale: (id: string) => void): AsyncIterable<StoredEntity & { readonly name: string }>

@@ -77,6 +77,7 @@ export function createOperator(
       throw new InvalidOptionError('name', name, 'a sharded type, but this member has no services')
     },
     entityLoads: () => [],
+    survey: async () => ({ entities: [], unknown: [] }),
     storedNames: async () => {
       throw new InvalidOptionError('action', 'names', 'a member that has services')
     },

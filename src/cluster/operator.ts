@@ -20,7 +20,7 @@ export interface Operator {
   authority(): AuthorityFacts | undefined
   /** Returns the units and locks that wait, like `explain().waits`. It sends nothing. */
   waits(): WorkWaits
-  /** Returns hung handlers, and failing starts, alarms and saves, like `explain().faults`. It sends nothing. */
+  /** Returns hung handlers, and failing units, entities, alarms and saves, like `explain().faults`. It sends nothing. */
   faults(): readonly UnitFault[]
   /**
    * Asks up to 128 members which units they run and which locks they hold or wait for. Resolves within 2 s,

@@ -336,6 +336,10 @@ export class SkeinNode extends MemberNode implements Cluster {
         return new LiveEntityOperator(name, this.#lazyServices, this.#services)
       },
       entityLoads: () => this.#services.units.loads.list(this.#services.units.tables),
+      survey: async (query) => {
+        this.#runtime.throwIfClosed()
+        return this.#services.ownership.entities(query)
+      },
       storedNames: async () => {
         this.#runtime.throwIfClosed()
         return storedNamesOf(this.#services)

@@ -34,3 +34,6 @@ export const JSON_LINES_SOCKET = { releases: '0.9.0 or older', reply: 'ERR_MALFO
  * names this constant, or uses `Exchange.isMixed`.
  */
 export const WITHOUT_RECEIPTS = '0.9.0'
+
+/** 0.9.0 takes a query for entities for a prefix that matches no unit. */
+export const WITHOUT_ENTITY_QUERIES = '0.9.0'

@@ -1,4 +1,5 @@
 /** Checks what operators see after the quiet period: no failure, then a planted one, and then none again. */
+import type { NamingOperator } from '../../src/cluster/entity-operator.js'
 import { GROUP, requestLedger } from './ledgers.js'
 import type { World } from './world.js'
 
@@ -54,6 +55,10 @@ export async function checkReports(world: World): Promise<void> {
   )
   await test.advance(REPORT_MS)
   expectReports('every member reports a lasting failure', `alarm ${GROUP} ${ledger}`)
+  const { operator } = from.node! as unknown as { operator: NamingOperator }
+  const survey = await test.advanceUntil(operator.survey({ name: GROUP, id: ledger }))
+  if (survey.entities[0]?.lastError === undefined)
+    history.violate('a lookup finds the last error of an entity', JSON.stringify(survey))
   world.areAlarmsBroken = false
   await test.advance(REPORT_MS)
   expectReports('a report ends with its failure', '')

@@ -3,6 +3,7 @@
 import { createServer, type RequestListener, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, expect, it } from 'vitest'
+import type { Json } from '../../src/cli/operate/agent-client.js'
 import { connectAgent } from '../../src/cli/operate/connect.js'
 import { urlClient } from '../../src/cli/operate/url-client.js'
 
@@ -59,6 +60,17 @@ it('reports a refused connection and an invalid URL', async () => {
   })
   for (const wrong of ['db3:7626', 'ftp://db3', 'http://me:secret@db3', ''])
     expect(await fault(wrong)).toMatchObject({ exit: 2, code: 'ERR_SKEIN_INVALID_OPTION' })
+})
+
+it('says that the outcome of a command is unknown, unless it only reads', async () => {
+  const send = (url: string, body: Json) =>
+    urlClient(url, undefined)
+      .request('/cluster/entities', body)
+      .catch(({ message }) => message)
+  const lost = await serve((from, to) => from.resume().on('end', () => to.destroy()))
+  const proxy = await serve((from, to) => from.resume().on('end', () => to.writeHead(504).end('<html>')))
+  for (const url of [lost, proxy]) expect(await send(url, { action: 'delete' })).toMatch(/outcome is unknown/)
+  expect(await send(lost, { action: 'show' })).not.toMatch(/unknown/)
 })
 
 it('requests, sends and validates the token', async () => {

@@ -9,6 +9,7 @@ const INTEGERS = {
   CallCounts: 'calls buckets',
   ClusterExplanation: 'lanes',
   DataCenterFacts: 'members',
+  EntityActivity: 'queued failures stateBytes pending parked',
   EntityResult: 'count',
   ImportFinding: 'index migratesTo',
   InstanceFigures: 'calls errors',

@@ -65,6 +65,20 @@ export const ROUTES = {
     },
     inQuery('prefix', 'Lists only names that start with this string, of at most 512 bytes.'),
   ),
+  '/cluster/mailboxes': get(
+    'Look up an entity, or list those with the longest mailboxes and the most failures',
+    {
+      200: ['The reports of up to 128 owners, collected within 2 s. They contain no state.', 'EntitySurvey'],
+      ...JOINED,
+      400: 'The name or the id is invalid.',
+      429: 'The rate limit was exceeded, or four other ownership queries are running.',
+    },
+    inQuery('name', 'A sharded name. Default: all of them.'),
+    inQuery(
+      'id',
+      'An entity id. Default: the ten longest mailboxes, and the ten entities with the most failures.',
+    ),
+  ),
   '/cluster/peers': view(
     'List the connection status of each peer',
     'The peers that this node is connected or connecting to.',

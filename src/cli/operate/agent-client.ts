@@ -20,6 +20,18 @@ const CODES: Readonly<Record<string, string>> = {
   notWaiting: 'ERR_NOT_WAITING',
 }
 
+/** The entity commands that change nothing. */
+const READS: readonly unknown[] = [
+  'names',
+  'list',
+  'export',
+  'exportStored',
+  'exportAll',
+  'show',
+  'check',
+  'messages',
+]
+
 /** All requests reject with `OperatorError`. */
 export abstract class AgentClient {
   /** The socket path or URL, for messages. */
@@ -70,11 +82,22 @@ export abstract class AgentClient {
     const { timeoutMs = CONTROL_LIMITS.answerTimeoutMs, isExact = false } = options
     const late = AbortSignal.timeout(timeoutMs)
     const signal = options.signal === undefined ? late : AbortSignal.any([late, options.signal])
+    let mayHaveActed = false
+    const onSent = () => {
+      mayHaveActed = body !== undefined && !READS.includes(body['action'])
+    }
     try {
-      return await this.read(await this.send(path, body, signal), isExact)
+      return await this.read(await this.send(path, body, signal, JSON_TYPE, onSent), isExact)
     } catch (error) {
-      if (error instanceof OperatorError) throw error
-      throw late.aborted ? this.timeoutError(timeoutMs) : this.connectionError(error as Error)
+      if (error instanceof OperatorError && !(error instanceof NoAgent)) throw error
+      const failure =
+        error instanceof NoAgent
+          ? error
+          : late.aborted
+            ? this.timeoutError(timeoutMs)
+            : this.connectionError(error as Error)
+      if (mayHaveActed) failure.message += '. The outcome is unknown: the command may still take effect'
+      throw failure
     }
   }
 
@@ -83,13 +106,15 @@ export abstract class AgentClient {
     path: string,
     body: Json | undefined,
     signal: AbortSignal,
-    accept = JSON_TYPE,
+    accept: string,
+    onSent = () => {},
   ): Promise<IncomingMessage> {
     const headers = { accept, ...(body && { 'content-type': JSON_TYPE }) }
     return new Promise((resolve, reject) => {
       this.open(path, { method: body === undefined ? 'GET' : 'POST', headers, signal })
         .on('response', resolve)
         .on('error', reject)
+        .on('finish', onSent)
         .end(body && JSON.stringify(body))
     })
   }

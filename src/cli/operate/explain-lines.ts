@@ -4,7 +4,7 @@ import { detectionFigures } from '../../cluster/detection/report-text.js'
 import type { ClusterExplanation, Explained, SnapshotFacts } from '../../cluster/diagnostics/explanation.js'
 import { durationText } from '../../cluster/text/duration.js'
 import { nodeText } from '../../cluster/text/events.js'
-import { faultLines } from '../../cluster/text/unit-faults.js'
+import { faultLines, unreportedLines, waitsBesideFaults } from '../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../cluster/text/waits.js'
 import type { MemberFacts } from '../../membership/view/explain.js'
 import type { Paint } from '../style.js'
@@ -47,32 +47,17 @@ export function clusterFacts(explanation: ClusterExplanation): Fact[] {
   ]
 }
 
-function workFacts({
-  authority,
-  waits,
-  faults = [],
-  failingCalls = [],
-  badDisks = [],
-  wrongClocks = [],
-}: ClusterExplanation): Fact[] {
+function workFacts(explanation: ClusterExplanation): Fact[] {
+  const { authority, faults = [], failingCalls = [], badDisks = [], wrongClocks = [] } = explanation
   const pending = (authority?.pending ?? []).map(timedPendingText)
+  const ofUnits = faults.filter(({ reason }) => reason !== 'session')
+  const ofSessions = faults.filter(({ reason }) => reason === 'session')
   return [
-    ['waiting', waits === undefined ? [] : waitLines(waits, WAITS_LISTED_MAX)],
-    [
-      'unit faults',
-      faultLines(
-        faults.filter(({ reason }) => reason !== 'session'),
-        WAITS_LISTED_MAX,
-      ),
-    ],
-    [
-      'sessions',
-      faultLines(
-        faults.filter(({ reason }) => reason === 'session'),
-        WAITS_LISTED_MAX,
-      ),
-    ],
+    ['waiting', waitLines(waitsBesideFaults(explanation), WAITS_LISTED_MAX)],
+    ['unit faults', faultLines(ofUnits, WAITS_LISTED_MAX)],
+    ['sessions', faultLines(ofSessions, WAITS_LISTED_MAX)],
     ['failing calls', faultLines(failingCalls, WAITS_LISTED_MAX)],
+    ['unknown', unreportedLines(explanation.members)],
     ['authority', authority === undefined ? [] : [authority.why, ...pending]],
     ['bad disks', badDisks.map(({ forMs, why }) => `for ${durationText(forMs)}, ${why}`)],
     ['wrong clocks', wrongClocks.map(({ why }) => why)],

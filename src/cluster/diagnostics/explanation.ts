@@ -84,9 +84,9 @@ export interface ClusterExplanation {
   readonly authority?: AuthorityFacts
   /** The units and locks that wait, on any reachable member. Absent if there are none. */
   readonly waits?: WorkWaits
-  /** Hung handlers, blocked sessions, and failing starts, alarms and saves: up to 100 entries, this node's first. Absent if there are none. */
+  /** Hung handlers, blocked sessions, and failing units, entities, alarms and saves: up to 100 entries, this node's first. Absent if there are none. */
   readonly faults?: readonly UnitFault[]
-  /** Up to 100 message types of which most calls fail, on any reachable member. Absent if there are none. */
+  /** Up to 100 message types of which over 5% of the calls fail, on any reachable member. Absent if there are none. */
   readonly failingCalls?: readonly FailingCalls[]
   /** The first 16 reachable members whose disk fails. Absent if there are none. */
   readonly badDisks?: readonly BadDisk[]

@@ -4,6 +4,8 @@
 export interface UnitFault {
   /**
    * - `load`: the last start of these entities failed, for example because the schema rejects their state.
+   * - `run`: these units have thrown repeatedly while starting or running, and restart with backoff.
+   * - `handler`: the handlers of these entities have thrown for over 5% of their recent messages.
    * - `hang`: these handlers have run for 5 s or more. Later messages to them wait.
    * - `alarm`: the alarms of these entities have failed at every attempt for 5 s or more.
    * - `crash`: the alarms or resent messages of these entities have repeatedly ended their process, and now wait.
@@ -12,7 +14,17 @@ export interface UnitFault {
    * - `save`: the last save of these units or entities failed, or a periodic save has run for 5 s or more.
    * - `session`: these messages have blocked their sessions for 5 s or more. `name` is their topic.
    */
-  readonly reason: 'load' | 'hang' | 'alarm' | 'crash' | 'parked' | 'pending' | 'save' | 'session'
+  readonly reason:
+    | 'load'
+    | 'run'
+    | 'handler'
+    | 'hang'
+    | 'alarm'
+    | 'crash'
+    | 'parked'
+    | 'pending'
+    | 'save'
+    | 'session'
   /** The name of the sharded type, singleton or job. */
   readonly name: string
   readonly nodeId: string

@@ -365,8 +365,10 @@ type HealthEvent = Extract<
 /** Messages about failure detection and downing. They must not suggest that an unreachable member is dead. */
 function healthText(event: HealthEvent): EventText {
   switch (event.type) {
-    case 'unreachable':
-      return warn(`unreachable, and still members: ${nodesText(event.members)}`)
+    case 'unreachable': {
+      const by = event.observers?.length ? `; reported by ${event.observers.join(', ')}` : ''
+      return warn(`unreachable, and still members: ${nodesText(event.members)}${by}`)
+    }
     case 'reachable':
       return info(`reachable again: ${nodesText(event.members)}`)
     case 'stalled':

@@ -1,6 +1,37 @@
 /** The sentences about the faults of units and entities. */
+import type { Member } from '../../membership/model/model.js'
 import type { UnitFault } from '../diagnostics/unit-faults.js'
+import type { WorkWaits } from '../diagnostics/work-waits.js'
 import { durationText } from './duration.js'
+
+/** The severity and the heading of each reason, in the order of a report. */
+export const FAULT_KINDS = {
+  save: ['alarm', 'Failing saves'],
+  load: ['alarm', 'Entities cannot load'],
+  run: ['alarm', 'Failing units'],
+  handler: ['warning', 'Failing entities'],
+  alarm: ['alarm', 'Failing alarms'],
+  crash: ['alarm', 'Crash loops'],
+  parked: ['alarm', 'Parked messages'],
+  session: ['alarm', 'Blocked sessions'],
+  pending: ['warning', 'Pending messages'],
+  hang: ['warning', 'Hung handlers'],
+} as const satisfies Record<UnitFault['reason'], unknown>
+
+/** Omits the waits between the restarts of a failing unit, whose fault says more. */
+export function waitsBesideFaults(work: { waits?: WorkWaits; faults?: readonly UnitFault[] }): WorkWaits {
+  const { waits, faults = [] } = work
+  const isFailing = (name: string) => faults.some((fault) => fault.reason === 'run' && fault.name === name)
+  const listed = waits?.listed.filter(({ reason, name }) => reason !== 'start' || !isFailing(name)) ?? []
+  return { listed, omitted: waits?.omitted ?? 0 }
+}
+
+/** The faults and failing calls of an explanation are those of the reachable members. */
+export function unreportedLines(members: readonly Pick<Member, 'reachability'>[]): string[] {
+  const { length } = members.filter(({ reachability }) => reachability !== 'reachable')
+  const who = length === 1 ? 'the member that does' : `the ${length} members that do`
+  return length === 0 ? [] : [`whether calls or units fail on ${who} not answer`]
+}
 
 /** `detail` is the latest error of the first unit or entity. */
 export function unitFaultText(fault: Omit<UnitFault, 'why'>, detail = ''): string {
@@ -9,6 +40,7 @@ export function unitFaultText(fault: Omit<UnitFault, 'why'>, detail = ''): strin
   const time = `${messages === 1 ? '' : 'up to '}${durationText(forMs)}`
   if (reason === 'session')
     return `${subject} blocked later messages for ${time}: ${detail}. Repair the handler, or open the session with onUndelivered`
+  if (reason === 'run' || reason === 'handler') return `${subject} been failing for ${time}: ${detail}`
   if (reason === 'alarm')
     return `the ${count === 1 ? 'alarm' : 'alarms'} of ${subject} been failing for ${time}: ${detail}`
   if (reason === 'crash')
@@ -31,7 +63,7 @@ const ACTIVITIES = new Map([
 ])
 
 function subjectText({ reason, name, ids, count }: Omit<UnitFault, 'why'>): string {
-  if (ids.length === 0 && reason === 'save' && count > 1)
+  if (ids.length === 0 && (reason === 'save' || reason === 'run') && count > 1)
     return `${count} shards of unit ${JSON.stringify(name)}`
   if (ids.length === 0) return `unit ${JSON.stringify(name)}`
   const rest = count > ids.length ? ` and ${count - ids.length} more` : ''

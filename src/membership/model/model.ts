@@ -388,9 +388,12 @@ export type ClusterEvent =
     }
   /** Reachability changed; membership did not. Members that change together share one event. */
   | {
-      readonly type: 'unreachable' | 'reachable' | 'stalled' | 'recovered'
+      readonly type: 'unreachable'
       readonly members: readonly Member[]
+      /** The nodeIds of up to five members that have reported them. */
+      readonly observers?: readonly string[]
     }
+  | { readonly type: 'reachable' | 'stalled' | 'recovered'; readonly members: readonly Member[] }
   /** A link between two members failed or recovered, while both are reachable through others. */
   | { readonly type: 'linkDegraded' | 'linkRestored'; readonly observer: Member; readonly subject: Member }
   | ZoneEvent

@@ -24,6 +24,8 @@ import { areSame, membersByRole, sortedByAddress } from '../state/member-counts.
  */
 const CONVERGENCE_BLOCKED_AFTER_MS = 1000
 
+const OBSERVERS_NAMED = 5
+
 const STATUS_EVENT = {
   joining: 'memberJoined',
   weaklyUp: 'memberWeaklyUp',
@@ -380,12 +382,29 @@ export class PublishedView {
       for (const { before, after } of moved)
         if (after !== undefined && applies(before?.reachability ?? 'reachable', after.reachability))
           members.push(after)
-      if (members.length > 0) this.context.publish({ type, members })
+      if (members.length === 0) return
+      this.context.publish({
+        type,
+        members,
+        ...(type === 'unreachable' && { observers: this.observersOf(members) }),
+      })
     }
     publish('unreachable', (_, is) => is === 'unreachable')
     publish('reachable', (was) => was === 'unreachable')
     publish('stalled', (_, is) => is === 'stalled')
     publish('recovered', (was, is) => was === 'stalled' && is === 'reachable')
+  }
+
+  private observersOf(members: readonly Member[]): string[] {
+    const subjects = new Set(members.map(({ uid }) => uid))
+    const observers: string[] = []
+    for (const { uid, nodeId } of this.context.currentMembers()) {
+      const { rows = [] } = this.context.state.rows.get(uid) ?? {}
+      if (rows.some(({ subject, status }) => status === 'unreachable' && subjects.has(subject)))
+        observers.push(nodeId)
+      if (observers.length === OBSERVERS_NAMED) break
+    }
+    return observers
   }
 
   /** Publishes `convergenceReached`, and `convergenceBlocked` (rate-limited) whenever the blockers change. */

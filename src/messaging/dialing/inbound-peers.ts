@@ -161,6 +161,7 @@ export class InboundPeers {
     const shown = this.linked.get(peer.uid)
     const claim = isInbound(event) ? event.peer.address : shown?.claim
     if (claim !== undefined) peer.advertised = claim
+    peer.remoteHost ??= event.socket.isUnix ? 'localhost' : event.socket.ends?.()?.remote.host
     if (peer.fromAddress !== undefined) return
     const { name, certified } = shown?.dialled ?? {}
     if (claim === undefined || (name !== undefined && certified === name))

@@ -11,6 +11,8 @@ export const PUBLISHED_TOPIC = 'skein:topic'
 export const UNIT_TOPIC = 'skein:unit'
 /** The prefix of the topics that carry NestJS events. */
 export const EVENT_TOPICS = 'nestjs-events/'
+/** Stands for the unit in the name of the calls of a topic's subscribers. */
+export const SUBSCRIBERS = '(subscribers)'
 
 /** Whether one-way messages travel as requests on this topic, so that their sender learns of their arrival. */
 export function confirmsMessages(topic: string): boolean {

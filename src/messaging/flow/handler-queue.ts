@@ -6,6 +6,7 @@ import { isBytes, isThenable } from '../bytes.js'
 import { isGivenUp, RequestDeclined, RequestExpired, RequestShed } from '../failures.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { deadlineOf, expectsResponse } from '../message-context.js'
+import type { CallMeter } from '../metering/call-meter.js'
 import type { BorrowedBytes, DeadLetter, MessageContext } from '../types.js'
 import type { Work } from './backlog.js'
 import type { FlowControl } from './flow-control.js'
@@ -45,7 +46,11 @@ export interface QueueSettings {
   readonly topic: string
   readonly concurrency: number
   /** Set for a subscriber. */
-  readonly subscription?: { readonly group: string; readonly reportedTopic: string }
+  readonly subscription?: {
+    readonly group: string
+    readonly reportedTopic: string
+    readonly meter?: CallMeter | undefined
+  }
 }
 
 export class HandlerQueue implements Work {
@@ -157,7 +162,14 @@ export class HandlerQueue implements Work {
     for (const letter of letters.values()) this.flow.endpoint!.deadLetter(letter)
   }
 
-  private readonly call: QueuedHandler = (bytes, context) => this.handler(bytes, context)
+  private readonly call: QueuedHandler = (bytes, context) =>
+    this.settings.subscription?.meter?.isWatching === true
+      ? this.callSubscriber(bytes, context)
+      : this.handler(bytes, context)
+
+  private callSubscriber(bytes: BorrowedBytes, context: MessageContext): unknown {
+    return this.settings.subscription!.meter!.deliver(context, () => this.handler(bytes, context))
+  }
 
   private nowMs(): number {
     return this.flow.endpoint!.backlog.clock.nowMs()

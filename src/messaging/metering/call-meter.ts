@@ -5,7 +5,7 @@
  */
 import type { SkeinErrorCode } from '../../base/errors.js'
 import { isThenable } from '../bytes.js'
-import { RESERVED_TOPICS, UNIT_TOPIC } from '../dispatch/topic-names.js'
+import { RESERVED_TOPICS, SUBSCRIBERS, UNIT_TOPIC } from '../dispatch/topic-names.js'
 import { RequestDeclined } from '../failures.js'
 import type { MessageContext, MessageStream, Sender } from '../types.js'
 import { type CallName, type FailingType, FailingTypes } from './failing-types.js'
@@ -86,6 +86,8 @@ class Series {
 export class CallMeter {
   /** An outgoing call must pass through this meter if it is on, or if `CALL_TRACERS` is not empty. */
   isOn = false
+  /** True while calls fail. Only then must the call of a subscriber pass through this meter. */
+  isWatching = false
   hasObservers = false
   readonly #series = { in: new Map<string, Series>(), out: new Map<string, Series>() }
   readonly #users = new Set<object>()
@@ -120,7 +122,7 @@ export class CallMeter {
     }
   }
 
-  /** From now on, it looks for types that mostly fail. `onFailing` is called for each of their failures. */
+  /** From now on, it looks for types that are failing. `onFailing` is called for each of their failures. */
   watchFailures(clock: Clock, onFailing?: () => void): void {
     this.nowMs = clock.nowMs.bind(clock)
     this.#failing ??= new FailingTypes(() => this.#switch())
@@ -223,6 +225,11 @@ export class CallMeter {
     }
   }
 
+  /** Runs and measures a subscriber, which has no caller that could give up. */
+  deliver<T>(context: Pick<MessageContext, 'topic'>, run: () => T): T {
+    return this.handle(context.topic, SUBSCRIBERS, context as MessageContext, run)
+  }
+
   /** Returns the function that measures a stream handler which starts now, if the meter is on. */
   handleStream(context: MessageContext): StreamEnded | undefined {
     const { topic } = context
@@ -261,7 +268,9 @@ export class CallMeter {
     peer?: Sender,
   ): void {
     const nowMs = this.nowMs()
-    if (this.#users.size > 0) {
+    // Topics can be generated, and can name customers. So subscribers have no metrics by topic.
+    const isExported = unit !== SUBSCRIBERS
+    if (this.#users.size > 0 && isExported) {
       const known = unit === '' ? this.#series[direction].get(type) : undefined
       const series = known ?? this.#seriesOf(direction, type, unit)
       series.add(nowMs - startedMs, outcome.code)
@@ -269,7 +278,7 @@ export class CallMeter {
     const failing = this.#failing
     if (failing !== undefined && (failing.isWatching || outcome.code !== undefined))
       failing.add({ direction, type, unit }, outcome, nowMs)
-    if (!this.hasObservers) return
+    if (!this.hasObservers || !isExported) return
     for (const observer of this.#observers)
       observer({ direction, type, unit }, outcome, nowMs - startedMs, peer)
   }
@@ -286,7 +295,8 @@ export class CallMeter {
   }
 
   #switch(): void {
-    if (this.isOn === (this.#users.size > 0 || this.#failing?.isWatching === true)) return
+    this.isWatching = this.#failing?.isWatching === true
+    if (this.isOn === (this.#users.size > 0 || this.isWatching)) return
     this.isOn = !this.isOn
     this.changed()
   }

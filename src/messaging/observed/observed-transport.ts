@@ -154,7 +154,7 @@ export class ObservedTransport {
     return { atMs: clock.nowMs(), latencyBoundsMs: LATENCY_BOUNDS_MS, types, avoided: routers.avoided() }
   }
 
-  /** From now on, `failingTypes` has the types that mostly fail. */
+  /** From now on, `failingTypes` has the types that are failing. */
   watchFailures(): void {
     this.#parts.endpoint.topics.meter.watchFailures(this.#parts.clock)
   }
@@ -164,11 +164,15 @@ export class ObservedTransport {
   }
 
   /** The connected peers that have dialled this transport. */
-  callers(): { readonly nodeId: string; readonly address?: string }[] {
+  callers(): { readonly nodeId: string; readonly address?: string; readonly host?: string }[] {
     return [...this.#parts.endpoint.plane.associations()].flatMap(
-      ({ nodeId, advertised, linked, hasSocket }) => {
+      ({ nodeId, advertised, remoteHost: host, linked, hasSocket }) => {
         if (advertised === undefined || !(linked || hasSocket)) return []
-        return { nodeId, ...(isDialable(advertised) && { address: formatAddress(advertised) }) }
+        return {
+          nodeId,
+          ...(host && { host }),
+          ...(isDialable(advertised) && { address: formatAddress(advertised) }),
+        }
       },
     )
   }

@@ -4,8 +4,10 @@
  */
 
 import { ENDED, whyNotReady } from '../../cluster/diagnostics/health.js'
+import type { NamingOperator } from '../../cluster/entity-operator.js'
 import type { Membership } from '../../cluster/membership.js'
 import { findMember } from '../../cluster/messaging/member-lookup.js'
+import type { Operator } from '../../cluster/operator.js'
 import type { ClusterState } from '../../membership/model/model.js'
 import { type Controlled, down, failureOf, found, leave, requireJoined } from '../control-socket/commands.js'
 import { type EntityRequest, executeEntityRequest } from '../control-socket/entities.js'
@@ -113,14 +115,23 @@ export class Answers {
   }
 
   units(prefix: string): Promise<Reply> {
+    return this.#askMembers(prefix === '' ? 'units' : undefined, (operator) => operator.ownership({ prefix }))
+  }
+
+  mailboxes(name: string, id: string): Promise<Reply> {
+    const ask = (operator: Operator) => (operator as Operator & NamingOperator).survey({ name, id })
+    return this.#askMembers(name + id === '' ? 'mailboxes' : undefined, ask)
+  }
+
+  #askMembers(cacheName: string | undefined, ask: (operator: Operator) => unknown) {
     const query = async () => {
       try {
-        return json(200, await requireJoined(this.#controlled).operator.ownership({ prefix }))
+        return json(200, await ask(requireJoined(this.#controlled).operator))
       } catch (error) {
         return this.refusalOf(error)
       }
     }
-    return prefix === '' ? this.cached('units', query) : query()
+    return cacheName === undefined ? query() : this.cached(cacheName, query)
   }
 
   calls(): Reply {

@@ -2,6 +2,7 @@
 
 import type { Address, Uid } from '../../base/address.js'
 import type { CallReport } from '../../cluster/diagnostics/call-report.js'
+import type { EntitySurvey } from '../../cluster/diagnostics/entity-load.js'
 import type { ClusterExplanation } from '../../cluster/diagnostics/explanation.js'
 import type { Ownership } from '../../cluster/diagnostics/ownership.js'
 import type { ShellEventType } from '../../cluster/events/events.js'
@@ -85,6 +86,7 @@ export interface InlineSchemas {
   Calls: CallReport
   Decisions: { decisions: WhatIf[] }
   EntityResult: EntityResult
+  EntitySurvey: EntitySurvey
   Alive: { alive: true }
   Ready: Certificate & { ready: true }
   NotReady: Certificate & { ready: false; why: string }

@@ -120,6 +120,9 @@ export const ROUTES: Readonly<Record<string, Route>> = {
   '/cluster/members/{node}': getRoute(({ answers, parameter }) => answers.member(parameter)),
   '/cluster/explain': getRoute(({ answers }) => answers.explain()),
   '/cluster/units': getRoute(({ answers, query }) => answers.units(query.get('prefix') ?? '')),
+  '/cluster/mailboxes': getRoute(({ answers, query }) =>
+    answers.mailboxes(query.get('name') ?? '', query.get('id') ?? ''),
+  ),
   '/cluster/peers': getRoute(({ answers }) => answers.peers()),
   '/cluster/counters': getRoute(({ answers, counters }) => answers.counters(counters())),
   '/cluster/calls': getRoute(({ answers }) => answers.calls()),

@@ -12,14 +12,14 @@ export interface TransportStatus {
   readonly why?: string
   /** The number of peers that have connected to this transport, and are still connected. */
   readonly callerCount: number
-  /** Up to 256 of them. Only a caller that listens has an address. */
-  readonly callers: readonly { readonly nodeId: string; readonly address?: string }[]
+  /** Up to 256 of them. Only a caller that listens has an address. `host` is where its connection came from. */
+  readonly callers: readonly { readonly nodeId: string; readonly address?: string; readonly host?: string }[]
   readonly routers: readonly {
     /** The router's targets. */
     readonly name: string
     readonly instances: readonly InstanceFigures[]
   }[]
-  /** The message types of which most calls fail on this transport. */
+  /** The message types of which over 5% of the calls fail on this transport. */
   readonly failingCalls: readonly FailingCalls[]
 }
 

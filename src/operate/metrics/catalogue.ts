@@ -166,6 +166,24 @@ export const UNITS: readonly Metric[] = [
     },
     valuesOf('save', ({ count }) => count),
   ),
+  gauge(
+    'work_failing',
+    {
+      label: 'reason',
+      help: 'Failing topics, units, entities and sessions on this node; skein explain names them',
+    },
+    ({ faults, failingTopics }) => {
+      const counts: Record<string, number> = {
+        subscribers: failingTopics,
+        run: 0,
+        handler: 0,
+        crash: 0,
+        session: 0,
+      }
+      for (const { reason, count } of faults.values()) if (reason in counts) counts[reason]! += count
+      return counts
+    },
+  ),
 ]
 
 // The metrics of the lease that units, locks and elections need.

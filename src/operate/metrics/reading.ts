@@ -12,7 +12,9 @@ import type { WorkWaits } from '../../cluster/diagnostics/work-waits.js'
 import type { Membership } from '../../cluster/membership.js'
 import type { ClusterState } from '../../membership/model/model.js'
 import type { Troubles } from '../../membership/view/troubles.js'
+import { SUBSCRIBERS } from '../../messaging/dispatch/topic-names.js'
 import type { NodeKind } from '../../messaging/log/event-text.js'
+import { type CallMeter, METER } from '../../messaging/metering/call-meter.js'
 import { INSTANCES, type InstanceReport } from '../../messaging/observed/observed-transport.js'
 import type { PeerStatus } from '../../transport/transport.js'
 
@@ -40,6 +42,8 @@ export interface Live extends Running {
   readonly waits: WorkWaits
   /** The faults on this node, by reason and label. Those that have ended have a count of 0, as in `missingPeers`. */
   readonly faults: ReadonlyMap<string, UnitFault>
+  /** The topics whose subscribers are failing on this node. */
+  readonly failingTopics: number
   readonly entityLoads: readonly EntityLoad[]
   /** By address: 1 if exclusive work waits for that node, 0 if it did earlier. */
   readonly missingPeers: Readonly<Record<string, number>>
@@ -146,6 +150,7 @@ export class MeteredMember implements MeteredNode {
     const counters = { ...cluster.counters(), detectionMistakes: cluster.detection().members.mistakes }
     if (this.closed) return { counters, live: undefined }
     const peers = cluster.peers()
+    const meter: CallMeter = Reflect.get(cluster, METER)
     const authority = cluster.operator.authority()
     return {
       counters,
@@ -156,6 +161,7 @@ export class MeteredMember implements MeteredNode {
         authority,
         waits: cluster.operator.waits(),
         faults: this.faults(),
+        failingTopics: meter.failingTypes().filter(({ unit }) => unit === SUBSCRIBERS).length,
         entityLoads: cluster.operator.entityLoads().slice(0, SHARDED_NAMES_MAX),
         missingPeers: this.missingPeers(authority),
         detection: cluster.detection(),

@@ -1,6 +1,7 @@
 /** What one member reports about its units and locks. The JSON keys and tuple order are the wire format. */
 
 import type { Uid } from '../../base/address.js'
+import type { EntityActivity, EntityQuery } from '../../cluster/diagnostics/entity-load.js'
 import type { UnitOwnership } from '../../cluster/diagnostics/ownership.js'
 import * as json from '../../wire/json.js'
 import type { Locks } from '../locks/locks.js'
@@ -18,15 +19,30 @@ export interface Inventory {
   readonly units: readonly (readonly [name: string, state: UnitOwnership['state'], why: string])[]
   /** Its own claims and, if it runs the lock table, those of other nodes. */
   readonly locks: readonly LockEntry[]
+  /** The answer to `entityPrefix`. A member `WITHOUT_ENTITY_QUERIES` has none. */
+  readonly entities?: readonly EntityActivity[] | undefined
 }
+
+const ENTITY_QUERY = json.object<EntityQuery>({ name: json.text, id: json.text })
+
+/** No name has a control character, so this prefix selects no unit or lock. */
+export const entityPrefix = (query: EntityQuery) => `\0${JSON.stringify(query)}`
 
 /** A later release may report kinds and states that this one does not know. */
 const label = <T extends string>() => json.text as json.Format<T>
 const shardCount = json.where(json.finite, (shards) => shards <= UNIT_LIMITS.shardsMax)
+const ACTIVITY = json.object<EntityActivity>({
+  ...{ name: json.text, id: json.text, owner: json.text, isRunning: json.flag },
+  ...{ queued: json.count, failures: json.count, pending: json.count, parked: json.count },
+  handling: json.optional(json.object({ type: json.text, forMs: json.finite })),
+  lastError: json.optional(json.object({ message: json.text, agoMs: json.finite })),
+  stateBytes: json.optional(json.count),
+})
 const INVENTORY = json.object<Inventory>({
   declared: json.list(json.tuple(json.text, label<UnitOwnership['kind']>(), shardCount)),
   units: json.list(json.tuple(json.text, label<UnitOwnership['state']>(), json.text)),
   locks: json.list(json.tuple(json.text, json.text, json.text, json.finite, json.finite)),
+  entities: json.optional(json.list(ACTIVITY)),
 })
 
 const KINDS = { oldest: 'singleton', spread: 'sharded', home: 'hosted' } as const
@@ -41,7 +57,9 @@ export function localInventory(work: UnitService, locks: Locks, prefix: string):
   const units = locks.isCoordinator ? [...supervised, table] : supervised
   const declared = offers.map((offer) => [offer.group, kindOf(offer), offer.shards] as const)
   if (locks.isUsed) declared.push([TABLE_UNIT, 'lockTable', 0])
+  const query = prefix.startsWith('\0') ? json.decode(ENTITY_QUERY, prefix.slice(1)) : undefined
   return {
+    entities: query && work.loads.activity(query, work),
     declared: declared.filter(([name]) => name.startsWith(prefix)),
     units: units
       .filter(({ name }) => name.startsWith(prefix))

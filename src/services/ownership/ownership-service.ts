@@ -1,22 +1,35 @@
-/** Queries members for their units and locks on demand. It sends nothing until an operator asks. */
+/** Queries members for their units, locks and entities on demand. It sends nothing until an operator asks. */
 import type { Uid } from '../../base/address.js'
 import { isSkeinError, SkeinError } from '../../base/errors.js'
 import { optionsCheck } from '../../base/options/argument.js'
+import { text } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
+import {
+  type EntityActivity,
+  type EntityQuery,
+  type EntitySurvey,
+  leadersBy,
+} from '../../cluster/diagnostics/entity-load.js'
 import type {
   LockOwnership,
   Ownership,
   OwnershipOptions,
   UnitOwnership,
 } from '../../cluster/diagnostics/ownership.js'
+import { entityIdCheck } from '../../cluster/entity-operator.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import type { Member } from '../../membership/model/model.js'
 import { RequestDeclined } from '../../messaging/failures.js'
+import { WITHOUT_ENTITY_QUERIES } from '../../wire/previous-release.js'
 import type { Directory } from '../directory/directory.js'
 import { TABLE_UNIT } from '../locks/protocol.js'
 import { LOCK_TABLE_UNIT, SHARD_SIGN, shardOf } from '../units/allocation/offer.js'
+import { unitLabel } from '../units/delivery/call-labels.js'
 import { ownerOf, UNIT_PREFIX, type UnitOwner } from '../units/delivery/locate.js'
-import { decodeInventory, type Inventory, type LockEntry } from './inventory.js'
+import { UNIT_LIMITS } from '../units/limits.js'
+import { shardNumberOf } from '../units/sharding/proxy.js'
+import { recordedShardCount } from '../units/sharding/shard-count.js'
+import { decodeInventory, entityPrefix, type Inventory, type LockEntry } from './inventory.js'
 import { OWNERSHIP_LIMITS as LIMITS } from './limits.js'
 
 /** The request is the name prefix in UTF-8, and the response is an `Inventory`. */
@@ -35,7 +48,7 @@ export interface OwnershipSources {
 export class OwnershipService {
   readonly #sources: OwnershipSources
   /** Concurrent callers with the same prefix share one query. */
-  readonly #queries = new Map<string, Promise<Ownership>>()
+  readonly #queries = new Map<string, Promise<Survey>>()
 
   constructor(sources: OwnershipSources) {
     this.#sources = sources
@@ -51,23 +64,42 @@ export class OwnershipService {
     const { prefix = '' } = options
     if (typeof prefix !== 'string' || Buffer.byteLength(prefix) > LIMITS.prefixBytesMax)
       throw new InvalidOptionError('prefix', prefix, `a string of at most ${LIMITS.prefixBytesMax} bytes`)
+    return mergeOwnership(await this.#shared(prefix, () => this.#lastOwners(prefix), true))
+  }
+
+  /** Asks only the owners of the shards in question. */
+  async entities(query: EntityQuery): Promise<EntitySurvey> {
+    const { name, id } = query
+    if (name !== '') text(UNIT_LIMITS.nameBytesMax)(name, 'name')
+    if (id !== '') entityIdCheck(id, 'id')
+    const isWanted = (unit: string) => {
+      const shards = recordedShardCount(this.#sources.directory, unitLabel(unit))
+      if (shards === undefined || !unit.includes(SHARD_SIGN)) return false
+      return id === '' || unit === shardOf(unitLabel(unit), shardNumberOf(id, shards))
+    }
+    const owners = () =>
+      new Map([...this.#lastOwners(name && name + SHARD_SIGN)].filter(([unit]) => isWanted(unit)))
+    return mergeEntities(await this.#shared(entityPrefix(query), owners, false), query)
+  }
+
+  #shared(prefix: string, owners: () => Map<string, UnitOwner>, asksAll: boolean): Promise<Survey> {
     const running = this.#queries.get(prefix)
     if (running !== undefined) return running
     if (this.#queries.size >= LIMITS.queriesMax) {
       const message = `${LIMITS.queriesMax} ownership queries are already running; retry in a few seconds`
       throw new SkeinError('ERR_SKEIN_BUSY', message, { retryable: true })
     }
-    const query = this.#survey(prefix).finally(() => this.#queries.delete(prefix))
+    const query = this.#survey(prefix, owners(), asksAll).finally(() => this.#queries.delete(prefix))
     this.#queries.set(prefix, query)
     return query
   }
 
-  async #survey(prefix: string): Promise<Ownership> {
+  /** Asks the reachable owners. With `asksAll`, the coordinator precedes them for its lock table, and the rest follow. */
+  async #survey(prefix: string, lastOwners: Map<string, UnitOwner>, asksAll: boolean): Promise<Survey> {
     const { runtime, inventory, coordinator, waitText } = this.#sources
     const { cluster } = runtime
     const { self, members: all } = cluster.state
     const members = new Map([...all, self].map((member) => [member.uid, member]))
-    const lastOwners = this.#lastOwners(prefix)
     const inventories = new Map([[self.uid, inventory(prefix)]])
     const failures = new Map<Uid, string>()
     const ask = async (uid: Uid) => {
@@ -78,8 +110,12 @@ export class OwnershipService {
         failures.set(uid, failureText(error))
       }
     }
-    await Promise.all(targetsOf(self.uid, members, lastOwners, coordinator()).map(ask))
-    return mergeOwnership({ prefix, members, inventories, failures, lastOwners, wait: waitText() })
+    const owners = [...lastOwners.values()].map(({ uid }) => uid)
+    const targets = [...new Set(asksAll ? [coordinator() ?? self.uid, ...owners, ...members.keys()] : owners)]
+      .filter((uid) => uid !== self.uid && members.get(uid)?.reachability === 'reachable')
+      .slice(0, LIMITS.membersMax)
+    await Promise.all(targets.map(ask))
+    return { prefix, members, inventories, failures, lastOwners, wait: waitText() }
   }
 
   /** The lock table's unit, if any, comes first whatever the prefix, because it knows all locks. */
@@ -92,19 +128,6 @@ export class OwnershipService {
       }
     return owners
   }
-}
-
-/** Selects the reachable members to query: first the coordinator for its lock table, then known owners. */
-function targetsOf(
-  self: Uid,
-  members: Map<Uid, Member>,
-  lastOwners: Map<string, UnitOwner>,
-  coordinator: Uid | undefined,
-): Uid[] {
-  const uids = [...lastOwners.values(), ...members.values()].map(({ uid }) => uid)
-  return [...new Set([coordinator ?? self, ...uids])]
-    .filter((uid) => uid !== self && members.get(uid)?.reachability === 'reachable')
-    .slice(0, LIMITS.membersMax)
 }
 
 function failureText(error: unknown): string {
@@ -156,6 +179,30 @@ function mergeOwnership(survey: Survey): Ownership {
     unanswered: survey.members.size - survey.inventories.size,
     isTruncated:
       listed < groups.length || units.length > LIMITS.unitRowsMax || locks.length > LIMITS.locksMax,
+  }
+}
+
+/** Without a name, an id selects only the entities of which their owner has a trace. Pure. */
+function mergeEntities(survey: Survey, { name, id }: EntityQuery): EntitySurvey {
+  const all = [...survey.inventories.values()].flatMap(({ entities = [] }) => entities)
+  const unknown = [...survey.lastOwners].flatMap(([unit, owner]) => {
+    const inventory = survey.inventories.get(owner.uid)
+    const lack = (why: string) =>
+      `${id === '' ? 'some entities' : JSON.stringify(id)} of ${JSON.stringify(unitLabel(unit))}: ${why}`
+    if (inventory === undefined) return lack(whyUnanswered(survey, owner))
+    if (inventory.entities === undefined) return lack(`${owner.nodeId} runs skein ${WITHOUT_ENTITY_QUERIES}`)
+    const isAnswered = id === '' || all.some((one) => one.name === unitLabel(unit))
+    return isAnswered ? [] : lack(`its shard does not run on ${owner.nodeId} now`)
+  })
+  const exists = (one: EntityActivity) =>
+    one.isRunning ||
+    one.handling ||
+    one.stateBytes !== undefined ||
+    one.failures + one.pending + one.parked > 0
+  const leaders = new Set([...leadersBy('queued', all), ...leadersBy('failures', all)])
+  return {
+    entities: id === '' ? [...leaders] : all.filter((one) => name !== '' || exists(one)),
+    unknown: [...new Set(unknown)].slice(0, LIMITS.waitersMax),
   }
 }
 

@@ -5,11 +5,11 @@
  */
 
 import { contextNeutral } from '../../base/platform/async-context.js'
-import { BRIEF_FAILURE_MS } from '../../cluster/diagnostics/failing-calls.js'
 import type { WorkWait } from '../../cluster/diagnostics/work-waits.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
+import { FAULT_KINDS } from '../../cluster/text/unit-faults.js'
 import { memberByUid } from '../../membership/model/member-index.js'
-import type { FailingType } from '../../messaging/metering/failing-types.js'
+import { BRIEF_FAILURE_MS, type FailingType } from '../../messaging/metering/failing-types.js'
 import * as json from '../../wire/json.js'
 import type { Directory, DirectoryRecord, JsonValue } from '../directory/directory.js'
 import { DIRECTORY_LIMITS } from '../directory/limits.js'
@@ -35,7 +35,7 @@ export interface WaitReport {
 }
 
 const FAULT = json.object<LocalFault>({
-  reason: json.oneOf('load', 'hang', 'alarm', 'crash', 'parked', 'pending', 'save', 'session'),
+  reason: json.oneOf(...(Object.keys(FAULT_KINDS) as LocalFault['reason'][])),
   name: json.text,
   messageType: json.optional(json.text),
   count: json.count,
@@ -51,6 +51,7 @@ const FAILING_TYPE = json.object<FailingType>({
   unit: json.text,
   sinceMs: json.finite,
   detail: json.text,
+  isPartial: json.optional(json.flag),
 })
 
 export class SharedWaits {

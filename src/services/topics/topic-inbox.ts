@@ -5,6 +5,7 @@ import { share } from '../../base/platform/shared-buffers.js'
 import type { ServiceRuntime } from '../../cluster/service-runtime.js'
 import { isThenable } from '../../messaging/bytes.js'
 import { readsAtOnce, withValidBytes } from '../../messaging/dispatch/lending.js'
+import { SUBSCRIBERS } from '../../messaging/dispatch/topic-names.js'
 import { PUBLISHED_TOPIC } from '../../messaging/dispatch/topics.js'
 import { RequestDeclined } from '../../messaging/failures.js'
 import type { HandlerSettings } from '../../messaging/flow/handle-options.js'
@@ -19,6 +20,7 @@ import type {
   Sender,
   SessionPlace,
 } from '../../messaging/messaging.js'
+import type { CallMeter } from '../../messaging/metering/call-meter.js'
 import { SERVICE_LIMITS } from './limits.js'
 import type { MemberEntries } from './member-entries.js'
 import {
@@ -59,7 +61,7 @@ export class TopicInbox {
   ): () => void {
     const handler = withValidBytes(given, this.#runtime.lendsBytes === true)
     if (concurrency === undefined) return this.add(topic, { handler, group, retry, load: undefined })
-    const subscription = { group, reportedTopic: `${PUBLISHED_TOPIC}/${topic}` }
+    const subscription = { group, reportedTopic: `${PUBLISHED_TOPIC}/${topic}`, meter: this.#runtime.meter }
     const queue = new HandlerQueue(this.#runtime.flow, { topic, concurrency, subscription }, handler)
     try {
       const remove = this.add(topic, { handler: queue.push as TopicHandler, group, retry, load: queue.load })
@@ -132,12 +134,8 @@ export class TopicInbox {
     const handlers = this.#subscribers.get(topic)?.choose(audience) ?? []
     if (handlers.length === 0)
       return void this.#runtime.publish(lostMessage('noHandler', from, topic, bytes.length))
-    const result = callEach(
-      handlers,
-      payload,
-      new PublishedContext(from, topic, headers),
-      this.#reportFailure,
-    )
+    const context = new PublishedContext(from, topic, headers)
+    const result = callEach(handlers, payload, context, this.#reportFailure, this.#runtime.meter)
     if (result !== undefined) void result.then(this.#runtime.shutdown.work.start(topic).finish)
     return result
   }
@@ -147,7 +145,8 @@ export class TopicInbox {
     const handlers = this.#subscribers.get(context.topic)?.chooseHere() ?? []
     // The subscribers have unsubscribed while an asynchronous interceptor was running.
     if (handlers.length === 0) return Promise.reject(new RequestDeclined())
-    if (context.session === undefined) return callEach(handlers, bytes, context, this.#reportFailure)
+    if (context.session === undefined)
+      return callEach(handlers, bytes, context, this.#reportFailure, this.#runtime.meter)
     const done = this.#retried.get(context.session)?.done
     const due = done === undefined ? handlers : handlers.filter((one) => !done.has(recipientOf(one)))
     const failures: Failure[] = []
@@ -189,8 +188,10 @@ export class TopicInbox {
     if (earlier?.hasFailed === true) throw new WorkUnfinished('a subscriber without retry has failed')
   }
 
-  readonly #reportFailure = (error: unknown, { topic, from }: TopicContext): void =>
+  readonly #reportFailure = (error: unknown, { topic, from }: TopicContext): void => {
+    this.#runtime.meter?.noteFailure('in', topic, error, SUBSCRIBERS)
     this.#runtime.publish({ type: 'handlerFailed', topic, from, error })
+  }
 }
 
 /**
@@ -202,12 +203,17 @@ function callEach(
   bytes: BorrowedBytes,
   context: TopicContext,
   failed: (error: unknown, context: TopicContext, subscriber: Subscriber) => void,
+  meter?: CallMeter,
 ): Promise<void> | undefined {
   let all: Promise<unknown> | undefined
   if (handlers.length > 1) share(bytes.buffer)
   for (const subscriber of handlers) {
     try {
-      const result = subscriber.handler(bytes, context)
+      // A subscriber with a queue is measured when the queue calls it.
+      const result =
+        meter?.isWatching === true && subscriber.load === undefined
+          ? measured(meter, subscriber, bytes, context)
+          : subscriber.handler(bytes, context)
       if (result === undefined || !isThenable(result)) continue
       const ended = Promise.resolve(result).catch((error) => failed(error, context, subscriber))
       all = all?.then(() => ended) ?? ended
@@ -216,6 +222,10 @@ function callEach(
     }
   }
   return all as Promise<void> | undefined
+}
+
+function measured(meter: CallMeter, { handler }: Subscriber, bytes: BorrowedBytes, context: TopicContext) {
+  return meter.deliver(context, () => handler(bytes, context))
 }
 
 /** A group counts as one recipient. */

@@ -14,19 +14,22 @@ import { ADMISSIONS, CALL_NAMES } from '../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestExpired } from '../../messaging/failures.js'
 import { InterceptedContext } from '../../messaging/message-context.js'
 import type { MessageContext } from '../../messaging/messaging.js'
+import { outcomeOfHandler, SUCCESS } from '../../messaging/metering/outcomes.js'
 import type { Authority } from '../authority/authority.js'
 import type { WorkPermit } from '../coordination/permit.js'
 import { typeLabel, unitLabel } from './delivery/call-labels.js'
 import { stopsToo } from './delivery/locate.js'
-import { encodeName, splitName, UNIT_TOPIC } from './delivery/protocol.js'
+import { encodeName, firstName, splitName, UNIT_TOPIC } from './delivery/protocol.js'
 import { splitStamp } from './delivery/stamp.js'
 import type { UnitSupervisor } from './lifecycle/supervisor.js'
+import type { FaultTracker } from './operator/fault-tracker.js'
 import { topicOf } from './unit-names.js'
 
 export interface ReceiverPorts {
   readonly runtime: ServiceRuntime
   readonly authority: Pick<Authority, 'hasLease'>
   readonly permit: WorkPermit
+  readonly faults: FaultTracker
   supervisorAt(address: string): UnitSupervisor | undefined
   /** Changes when this node loses its lease. Undefined while the node is not a member. */
   incarnation(): number | undefined
@@ -105,6 +108,11 @@ function receive(
   refuseLate.unit = name
   refuseLate.context = context
   const incarnation = ports.incarnation()
+  // Speed: successes are counted only while an entity of this node fails.
+  const watched =
+    ports.faults.entities.isWatching && name !== unitLabel(name) ? firstName(message.rest) : undefined
+  // The retries of a parked message are reported as that message, and end when an operator deletes it.
+  const counted = stamp?.kind === 'parked' ? undefined : context
   // Speed: a synchronous handler allocates no continuations.
   try {
     result =
@@ -112,13 +120,13 @@ function receive(
         ? supervisor.handle(message.rest, refuseLate, context.headers, mayUseInPlace)
         : supervisor.handleStamped(stamp, message.rest, refuseLate, context.headers, mayUseInPlace)
   } catch (error) {
-    return releaseError(ports, supervisor, incarnation, error)
+    return releaseError(ports, supervisor, incarnation, error, counted)
   }
-  if (!(result instanceof Promise)) return release(ports, name, incarnation, result)
+  if (!(result instanceof Promise)) return release(ports, name, incarnation, result, watched)
   if (extendsDrain) supervisor.drain.extendFor(result)
   return result.then(
-    (answer) => release(ports, name, incarnation, answer),
-    (error) => releaseError(ports, supervisor, incarnation, error),
+    (answer) => release(ports, name, incarnation, answer, watched),
+    (error) => releaseError(ports, supervisor, incarnation, error, counted),
   )
 }
 
@@ -150,7 +158,9 @@ function release<T>(
   unit: string,
   incarnation: number | undefined,
   answer: T,
+  watchedEntity: string | undefined,
 ): NowOrLater<T> {
+  if (watchedEntity !== undefined) ports.faults.handled(unit, watchedEntity, SUCCESS)
   return ports.permit.isValid ? answer : regainPermit(ports, unit, incarnation).then(() => answer)
 }
 
@@ -159,12 +169,17 @@ function releaseError(
   supervisor: UnitSupervisor,
   incarnation: number | undefined,
   error: unknown,
+  counted: MessageContext | undefined,
 ): Promise<never> {
   const { permit } = ports
   if (!(error instanceof HandlerFailure)) throw error
   const isLost = error.code === 'ERR_SKEIN_FENCED' && !(supervisor.isRunning && permit.isValid)
   if (isLost) throw new DeliveryFailure(error.topic, error.thrown, 'ownership')
-  if (permit.isValid || error instanceof DeliveryFailure) throw error
+  if (error instanceof DeliveryFailure) throw error
+  const entity = error.topic.slice(topicOf({ unit: supervisor.name, entity: '' }).length)
+  if (counted && entity !== '')
+    ports.faults.handled(supervisor.name, entity, outcomeOfHandler(error, counted))
+  if (permit.isValid) throw error
   // A handler's error can show the state, as a response does.
   return regainPermit(ports, supervisor.name, incarnation).then(() => Promise.reject(error))
 }

@@ -35,6 +35,8 @@ export class Association<T, C> {
   advertised: Address | undefined
   /** On a standalone transport: the address in `context.from`. */
   fromAddress: Address | undefined
+  /** On a standalone transport: the host from which the peer has connected. */
+  remoteHost: string | undefined
   /** The messaging layer's state for this peer. */
   client!: C
   ordinary: Lane<T> | undefined

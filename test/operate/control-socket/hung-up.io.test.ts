@@ -31,6 +31,11 @@ it('a blocked agent is reported as such, and a watcher of it can be aborted', as
   await expect(follow(client, AbortSignal.timeout(1)).next()).rejects.toThrow('aborted')
 })
 
+it('a blocked agent that is asked for by name does not answer, but is not unknown', async () => {
+  await agent('m0', (socket) => socket.resume())
+  await expect(findAgent('m0')).rejects.toThrow(/the agent at .* does not answer/)
+})
+
 it('a node of 0.9.0 needs --url, however the command names it', async () => {
   const refusal = '{"v":1,"id":0,"ok":false,"code":"ERR_MALFORMED_REQUEST","message":"expected a line"}\n'
   const { place } = await agent('n1', (socket) => socket.once('data', () => socket.end(refusal)))

@@ -88,9 +88,7 @@ function faultsOf(expression: string, named: readonly string[] = []): string[] {
       // Labels of ours begin like metrics.
       !['skein_cluster', 'skein_node'].includes(name!),
   )
-  const grouped = [...expression.matchAll(/\b(?:by|without)\s*\(([^)]*)\)/g)].flatMap(([, list]) =>
-    list!.split(/,\s*/),
-  )
+  const grouped = [...expression.matchAll(/\bby\s*\(([^)]*)\)/g)].flatMap(([, list]) => list!.split(/,\s*/))
   const faults = selectors.length === 0 ? [`no metric in ${expression}`] : []
   for (const [, name, matchers = ''] of selectors) {
     const labels = LABELS.get(name!.replace(/(?<=_seconds)_(bucket|count|sum)$/, ''))

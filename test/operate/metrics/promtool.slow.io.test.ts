@@ -76,6 +76,12 @@ const CASES: readonly (readonly [what: string, Course, minutes: number, firing: 
   ['a burst of errors', calls('in', 'REMOTE_ERROR', '0 0 60x9'), 4, []],
   ['rare errors', calls('in', 'REMOTE_ERROR', '0+1x9'), 9, []],
   ['a handler that keeps throwing', calls('in', 'REMOTE_ERROR', '0+60x9'), 4, ['SkeinHandlerFailing']],
+  [
+    'a handler that refuses its messages',
+    calls('in', 'INVALID_MESSAGE', '0+24x9'),
+    4,
+    ['SkeinHandlerFailing'],
+  ],
   ['the caller of that handler', calls('out', 'REMOTE_ERROR', '0+60x9'), 9, []],
   ['timeouts', calls('out', 'TIMEOUT', '0+30x9'), 4, ['SkeinCallsFailing']],
   ['a restart of an instance', { a: { 'instance_state peer="b" state="unreachable"': '1 1 stale' } }, 2, []],
@@ -99,6 +105,7 @@ const CASES: readonly (readonly [what: string, Course, minutes: number, firing: 
   ],
   ...Object.entries({
     SkeinWorkWaiting: 'work_wait_seconds reason="state"',
+    SkeinWorkFailing: 'work_failing reason="subscribers"',
     SkeinSavesFailing: 'saves_failing name="carts"',
     SkeinAlarmsFailing: 'alarms_failing name="carts"',
     SkeinMessagesParked: 'messages_parked name="carts"',

@@ -56,8 +56,8 @@ const LAYERS: Readonly<Record<string, string>> = {
   'operate/otel': `${BASE} messaging cluster operate/client operate/metrics node: npm:@opentelemetry/api`,
   'operate/management': `${BASE} transport messaging/observed messaging/message-transport cluster operate/control-socket operate/metrics node: npm:ws`,
   'operate/management/api-types': 'base membership transport/transport cluster discovery/bootstrap operate',
-  'operate/management/dashboard':
-    'base membership transport/transport cluster operate/page operate/management/transport-status',
+  'operate/management/dashboard': `base membership transport/transport messaging/dispatch/topic-names cluster operate/page
+    operate/control-socket/entities operate/management/transport-status`,
 
   node: 'base membership transport discovery messaging cluster services operate node:',
   'node/client': `${BASE} wire/data-frame wire/json transport messaging cluster services/directory services/units operate/client node/create-transport node:`,

@@ -1,7 +1,9 @@
-/** Every member names the message types that mostly fail, although nobody collects metrics. */
+/** Every member names the message types that are failing, although nobody collects metrics. */
 import { expect, it } from 'vitest'
 import { type Cluster, dispatch, message, on } from '../../../src/node/index.js'
+import { UNITS } from '../../../src/operate/metrics/catalogue.js'
 import { meterOf } from '../../../src/operate/metrics/metered-node.js'
+import { MeteredMember } from '../../../src/operate/metrics/reading.js'
 import { nodesOf } from '../../integrations/frameworks/support.js'
 
 const price = message<boolean, number>('price')
@@ -28,7 +30,7 @@ it('names a handler that keeps failing once, with its error, until it recovers',
   await repeat(30, (index) => caller.request(host.self, price, index % 5 !== 4))
   const report = new RegExp(`^most calls of "price" on ${host.self.nodeId} have failed for .*: no database$`)
   for (const node of test.nodes) expect(reports(node)).toEqual([expect.stringMatching(report)])
-  await repeat(12, () => caller.request(host.self, price, false))
+  await repeat(15, () => caller.request(host.self, price, false))
   expect(reports()).toBeUndefined()
   expect(test.nodes.map((node) => meterOf(node).isOn)).toEqual([false, false, false])
 })
@@ -55,10 +57,57 @@ it('names a rare type of an entity that fails beside a frequent one that works',
   expect(reports()).toEqual([expect.stringMatching(/"price" to "carts" on .*: no database$/)])
 })
 
+it('names a type of which a tenth fails, without a gap, until it recovers', async () => {
+  const { caller, host, repeat, reports } = await start()
+  host.handle(price, findPrice)
+  const ten = () => repeat(10, (index) => caller.request(host.self, price, index === 0))
+  for (let round = 0; round < 10; round++) {
+    await ten()
+    if (round > 4) expect(reports()).toEqual([expect.stringMatching(/^over 5% of the calls of "price" on /)])
+  }
+  await repeat(100, () => caller.request(host.self, price, false))
+  expect(reports()).toBeUndefined()
+})
+
+it.each([{}, { concurrency: 2 }])(
+  'names a topic whose subscriber with %j throws, but not in a metric',
+  async (options) => {
+    const { caller, host, repeat, reports } = await start()
+    const metered = new MeteredMember(host, '_')
+    metered.measureCalls()
+    host.topic('news').subscribe((bytes) => findPrice(bytes.length > 0), options)
+    await repeat(0, async () => {})
+    await repeat(20, async () => caller.topic('news').publish('bad'))
+    expect(reports()).toEqual([
+      expect.stringMatching(/^most calls of "news" to its subscribers on .*: no database$/),
+    ])
+    expect(UNITS.find(({ name }) => name === 'skein.work_failing')!.read(metered.read())).toMatchObject({
+      subscribers: 1,
+    })
+    expect(metered.calls().types).toEqual([])
+    await repeat(15, async () => caller.topic('news').publish(''))
+    expect(reports()).toBeUndefined()
+  },
+)
+
+it('names one failing entity among healthy ones, until it recovers', async () => {
+  const { caller, host, repeat, reports } = await start()
+  const carts = host.sharded('carts', { shards: 1, state: {}, handle: dispatch(on(price, findPrice)) })
+  await repeat(150, (index) =>
+    carts.entity(index % 25 === 0 ? 'anna' : 'ben').request(price, index % 25 === 0),
+  )
+  expect(reports()).toBeUndefined()
+  expect(caller.explain().faults).toMatchObject([
+    { reason: 'handler', ids: ['anna'], why: expect.stringMatching(/no database$/) },
+  ])
+  await repeat(10, () => carts.entity('anna').request(price, false))
+  expect(caller.explain().faults).toBeUndefined()
+})
+
 it('ignores occasional failures, declared errors and cancellations', async () => {
   const { caller, host, repeat, reports } = await start()
   host.handle(price, findPrice)
-  await repeat(60, (index) => caller.request(host.self, price, index % 3 === 0))
+  await repeat(150, (index) => caller.request(host.self, price, index % 25 === 0))
   expect(reports()).toBeUndefined()
   await repeat(20, () => caller.request(host.self, price, true, { signal: AbortSignal.abort() }))
   const find = message('find', { errors: { NOT_FOUND: true } })

@@ -154,9 +154,9 @@ test('a singleton that cannot start is reported', async () => {
   const { worker, hooks, expectReport, expectCalm } = await service()
   hooks.start = fail
   worker.singleton('poller', { state: {}, start: () => hooks.start?.(), handle: () => '' })
-  await expectReport(/^Waiting for .*: unit poller$/, /to start on node-2: .*out of order/)
+  await expectReport(/^Failing units: poller$/, /on node-2 has been failing for .*: out of order/)
   delete hooks.start
-  await expectCalm()
+  await expectCalm(45_000)
 })
 
 test.each(['a host returns', 'the calls end'])('shards without a host are reported until %s', async (end) => {

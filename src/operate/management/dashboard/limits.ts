@@ -8,16 +8,16 @@ export const DASHBOARD_LIMITS = {
   /** The minimum polling interval. It grows to `askPauseFactor` times the last response time. */
   askEveryMs: 2000,
   askPauseFactor: 20,
-  askEveryMaxMs: 30_000,
+  askEveryMaxMs: 4000,
   /** The polling delay after a relevant event. */
   askSoonMs: 300,
   unitsEveryMs: 5000,
+  entitiesEveryMs: 2000,
   /** How often the Calls tab polls, and the period that its figures cover. */
   callsEveryMs: 2000,
   callsWindowMs: 30_000,
   answerTimeoutMs: 10_000,
-  /** A quiet node is probed after this time, and its page turns grey after the longer one. */
-  probeAfterMs: 3000,
+  /** The page turns grey after this silence. The headline states the age of details that are this old. */
   silentAfterMs: 7000,
   reconnectMinMs: 500,
   reconnectMaxMs: 20_000,

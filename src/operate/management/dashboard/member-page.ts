@@ -1,12 +1,13 @@
 /** The page of a member: connects the event stream and the poller to the view and its panels. */
 import { element } from '../../page/element.js'
 import { DashboardEventFeed } from './feed/event-feed.js'
-import { Liveness } from './feed/liveness.js'
 import { Poller } from './feed/poller.js'
 import { Focus } from './focus.js'
+import { DASHBOARD_LIMITS } from './limits.js'
 import { callsPanel } from './panels/calls.js'
 import { detailsPanel } from './panels/details.js'
 import { downingPanel } from './panels/downing.js'
+import { entitiesPanel } from './panels/entities.js'
 import { eventLog } from './panels/event-log.js'
 import { findingsPanel, statusPanel } from './panels/findings-panel.js'
 import { legendPanel } from './panels/legend.js'
@@ -39,9 +40,14 @@ export function memberPage(): () => void {
     feed: { is: 'connecting' },
     fault: undefined,
     heardAtMs: Date.now(),
+    askedAtMs: Date.now(),
     isSilent: false,
   }
-  const search = searchPanel(page)
+  const entities = entitiesPanel()
+  const search = searchPanel(page, (id) => {
+    entities.lookUp(id)
+    place('tab-entities').click()
+  })
   const ring = new Ring(place('ring'), page.view, page.focus)
   const log = eventLog(page)
   const members = membersTable(page)
@@ -49,14 +55,14 @@ export function memberPage(): () => void {
     { name: 'Events', ...log },
     { name: 'Members', element: element('div', {}, members.element), show: members.show },
     { name: 'Units', ...unitsPanel() },
+    { name: 'Entities', ...entities },
     { name: 'Calls', ...callsPanel() },
     { name: 'Links', ...linksTable(page) },
     { name: 'Downing', ...downingPanel() },
   ]
   const contents = inTabs.map(({ name, element: content }) => ({ name, content }))
   const shownTab = tabs(place('tabs'), contents, show)
-  const liveness = new Liveness()
-  const feed = connect(page, ring, log, liveness)
+  const feed = connect(page, ring, log)
   const panels: readonly Show[] = [
     originPanel(),
     connectionPanel(() => feed.connect()),
@@ -73,7 +79,8 @@ export function memberPage(): () => void {
   function show(): void {
     if (document.hidden) return
     const nowMs = Date.now()
-    page.isSilent = page.feed.is === 'live' && liveness.isSilent(nowMs)
+    // A frozen process keeps its connections open, so no event says that it has stopped answering.
+    page.isSilent = page.feed.is === 'live' && nowMs - page.heardAtMs >= DASHBOARD_LIMITS.silentAfterMs
     for (const panel of panels) panel(page, nowMs)
   }
 
@@ -81,24 +88,20 @@ export function memberPage(): () => void {
   return show
 }
 
-function connect(
-  page: PageState,
-  ring: Ring,
-  log: ReturnType<typeof eventLog>,
-  liveness: Liveness,
-): DashboardEventFeed {
+function connect(page: PageState, ring: Ring, log: ReturnType<typeof eventLog>): DashboardEventFeed {
   const recordArrival = (): number => {
-    liveness.heard()
     page.heardAtMs = Date.now()
     return page.heardAtMs
   }
   const poller = new Poller({
-    explanation: (explanation) => {
+    explanation: (explanation, askedAtMs) => {
+      page.askedAtMs = askedAtMs
       page.view.explain(explanation, recordArrival())
       ring.update()
     },
     peers: (peers) => {
       page.peers = peers
+      recordArrival()
     },
     decisions: (decisions) => {
       page.decisions = decisions

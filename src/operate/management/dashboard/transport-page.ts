@@ -6,8 +6,9 @@ import { ask } from './feed/poller.js'
 import { DASHBOARD_LIMITS } from './limits.js'
 import { callsPanel } from './panels/calls.js'
 import { findingsList } from './panels/findings-panel.js'
-import { place, showOnce } from './panels/panel.js'
+import { entry, note, place, showOnce } from './panels/panel.js'
 import { headlineBox } from './panels/top.js'
+import { seconds } from './view/durations.js'
 import { transportFindings, transportHeadline } from './view/transport-view.js'
 
 /** Returns the function that refreshes the page. */
@@ -49,7 +50,7 @@ export function transportPage(): () => void {
     place('connection').className = isStale ? 'is-stale' : 'is-live'
     place('connection').textContent = isStale
       ? `This view is ${durationText(nowMs - heardAtMs)} old: ${why}`
-      : 'Live'
+      : `Live; ${seconds(nowMs - heardAtMs)} old`
     showHeadline(transportHeadline(status), status.name, isStale)
     showFindings(transportFindings(status))
     showOnce(instances, JSON.stringify(status.routers), () => instanceRows(status!))
@@ -67,9 +68,9 @@ function instanceRows({ routers }: TransportStatus): HTMLElement[] {
       entry(
         address,
         state,
-        calls === 0
-          ? undefined
-          : `${calls.toLocaleString('en')} requests, ${errors.toLocaleString('en')} failed`,
+        ...(calls === 0
+          ? []
+          : [note(`${calls.toLocaleString('en')} requests, ${errors.toLocaleString('en')} failed`)]),
       ),
     ),
   ])
@@ -79,17 +80,9 @@ function callerRows({ callers, callerCount }: TransportStatus): HTMLElement[] {
   if (callerCount === 0) return [note('No caller is connected.')]
   const rest = callerCount - callers.length
   return [
-    ...callers.map(({ nodeId, address = '' }) => entry(nodeId, address === nodeId ? '' : address)),
+    ...callers.map(({ nodeId, host = '', address = host }) =>
+      entry(nodeId, address === nodeId ? host : address),
+    ),
     ...(rest === 0 ? [] : [note(`and ${rest} more`)]),
   ]
-}
-
-function entry(name: string, verdict: string, details?: string): HTMLElement {
-  const below = details === undefined ? [] : [note(details)]
-  const parts = [element('b', {}, name), element('span', { class: 'verdict' }, verdict), ...below]
-  return element('div', { class: 'entry' }, ...parts)
-}
-
-function note(text: string): HTMLElement {
-  return element('p', { class: 'muted' }, text)
 }

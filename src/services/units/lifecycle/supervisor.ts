@@ -606,6 +606,7 @@ export class UnitSupervisor {
       if (this.#running !== undefined && this.#ports.runtime.clock.nowMs() > this.#startedMs + retryMaxMs)
         this.#failures = 0
       this.#failures += 1
+      if (this.#isClaimed) this.#ports.faults?.failed('run', this.name, undefined, error)
       this.#abortController.abort(error)
       this.#abortController = sharedController()
       this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error })

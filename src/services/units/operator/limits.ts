@@ -4,7 +4,7 @@ export const OPERATOR_LIMITS = {
   hangMs: 5000,
   /** An alarm or a session's message is reported if it fails again this long after its first failure. */
   retriesFailingMs: 5000,
-  /** A node remembers this many failed starts, and as many alarms, saves and sessions. */
+  /** A node remembers this many failed starts, and as many alarms, saves, sessions and entities with errors. */
   failuresMax: 10_000,
   /** How long it remembers a failed start whose cause may have passed. */
   failedStartMs: 300_000,
@@ -13,7 +13,7 @@ export const OPERATOR_LIMITS = {
    * shorter than the timeout of an attempt.
    */
   pendingMs: 45_000,
-  /** How long it remembers an entity that backs off after crashes. Work that still waits is retried sooner. */
+  /** How long it remembers a unit or entity that backs off after crashes. Work that still waits is retried sooner. */
   crashMs: 40_000,
   /** A page of stored messages ends once it has this many. It omits a larger payload. */
   pageMessages: 500,

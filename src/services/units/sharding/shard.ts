@@ -92,7 +92,7 @@ export interface EntityPorts {
 }
 
 export class Entities {
-  readonly busyMailboxes = new Set<Mailbox>()
+  readonly busyMailboxes = new Map<Mailbox, string>()
   readonly stopping: ShardStop
   readonly #residents = new Map<string, Resident>()
   readonly #states: EntityStates
@@ -165,6 +165,16 @@ export class Entities {
 
   get size(): number {
     return this.#residents.size
+  }
+
+  inspect(id: string) {
+    if (!this.#ports.isHere(id)) return undefined
+    const { entity, mailbox } = this.#residents.get(id) ?? {}
+    return {
+      isRunning: entity !== undefined,
+      queued: mailbox?.depth ?? 0,
+      stateBytes: this.#states.of(id)?.length,
+    }
   }
 
   /** Restarts the entities that were running. One that fails is retried with its next message. */
@@ -267,7 +277,7 @@ export class Entities {
     const message = inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
     const handle = () => this.#answer(resident, turn, message, refuseLate, headers, inPlace)
     const result = turn.unlessCycle(mailbox.message(message.length, refuseLate, handle, message))
-    if (mailbox.depth > 0) this.busyMailboxes.add(mailbox)
+    if (mailbox.depth > 0) this.busyMailboxes.set(mailbox, id)
     const answer = this.#gate === undefined ? result : released(result, this.#context.name, id)
     return answer as NowOrLater<Payload | undefined>
   }

@@ -10,7 +10,8 @@ import { apiUrl } from './api-url.js'
 import { askDelayMs } from './backoff.js'
 
 export interface PollListener {
-  explanation(explanation: ClusterExplanation): void
+  /** The explanation is not older than `askedAtMs`. */
+  explanation(explanation: ClusterExplanation, askedAtMs: number): void
   peers(peers: readonly PeerStatus[]): void
   decisions(decisions: readonly WhatIf[]): void
   /** Called with undefined after a successful poll. */
@@ -61,8 +62,9 @@ export class Poller {
     const startedMs = performance.now()
     let tookMs = 0
     try {
+      const askedAtMs = Date.now()
       const explanation = await ask<ClusterExplanation>('cluster/explain')
-      this.#listener.explanation(explanation)
+      this.#listener.explanation(explanation, askedAtMs)
       this.#listener.peers((await ask<{ peers: PeerStatus[] }>('cluster/peers')).peers)
       const undecided = explanation.downing.undecided.length
       if (undecided > 0 || this.#undecided !== 0)
@@ -82,13 +84,16 @@ export class Poller {
   }
 }
 
-/** Sends a change to the node. Rejects with a message for display. */
-export async function post(path: string, token: string, body: object): Promise<void> {
+/** The node may have acted on the request, or may still do so. */
+export class NoAnswer extends Error {}
+
+/** Sends a command to the node. Rejects with a message for display. */
+export async function post<T>(path: string, token: string, body: object): Promise<T> {
   // `fetch` would report such a header as a network error.
   if (/[^\x20-\x7e]/.test(token))
     throw new Error('a token must contain only ASCII characters; nothing changed')
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/json' }
-  await ask(path, { method: 'POST', headers, body: JSON.stringify(body) })
+  return ask(path, { method: 'POST', headers, body: JSON.stringify(body) })
 }
 
 export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
@@ -97,7 +102,7 @@ export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
     const signal = AbortSignal.timeout(DASHBOARD_LIMITS.answerTimeoutMs)
     response = await fetch(apiUrl(path), { ...init, signal })
   } catch {
-    throw new Error('the node does not answer')
+    throw new NoAnswer('the node does not answer')
   }
   const body = await response.json().catch(() => undefined)
   if (response.ok && body !== undefined) return body as T
@@ -107,5 +112,7 @@ export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
         ? 'the server rejected this token; nothing changed'
         : 'the server needs a new login; reload the page',
     )
-  throw new Error(body?.error?.message ?? `the node responded with status ${response.status}`)
+  if (body?.error?.message !== undefined) throw new Error(body.error.message)
+  // A proxy has answered, or the body was cut short.
+  throw new NoAnswer(`the node's answer is missing (status ${response.status})`)
 }

@@ -4,7 +4,7 @@ import { element } from '../../../page/element.js'
 import { ask } from '../feed/poller.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import { type CallRate, callRates } from '../view/call-rates.js'
-import { showOnce } from './panel.js'
+import { entry, note, type PolledPanel, polledPanel } from './panel.js'
 
 const REASONS: Readonly<Record<AvoidedMember['reason'], string>> = {
   noHandler: 'It has no handler.',
@@ -13,33 +13,15 @@ const REASONS: Readonly<Record<AvoidedMember['reason'], string>> = {
   busy: 'It refuses calls because it is overloaded.',
 }
 
-export function callsPanel(): { readonly element: HTMLElement; show(page: unknown, nowMs: number): void } {
-  const list = element('div', { class: 'calls', tabindex: '0' }, 'Loading…')
+export function callsPanel(): PolledPanel {
   let reports: CallReport[] = []
-  let dueMs = 0
-  let isLoading = false
-  const load = async (): Promise<void> => {
-    isLoading = true
-    try {
-      const last = await ask<CallReport>('cluster/calls')
-      const fromMs = last.atMs - DASHBOARD_LIMITS.callsWindowMs
-      reports = [...reports.filter(({ atMs }) => atMs >= fromMs && atMs < last.atMs), last]
-      showOnce(list, String(last.atMs), () => contents(reports[0]!, last))
-    } catch (error) {
-      reports = []
-      const text = `Cannot load calls: ${(error as Error).message}`
-      showOnce(list, text, () => [text])
-    }
-    isLoading = false
-  }
-  return {
-    element: element('div', {}, list),
-    show: (_, nowMs) => {
-      if (isLoading || nowMs < dueMs) return
-      dueMs = nowMs + DASHBOARD_LIMITS.callsEveryMs
-      void load()
-    },
-  }
+  return polledPanel('calls', DASHBOARD_LIMITS.callsEveryMs, async () => {
+    const earlier = reports.splice(0)
+    const last = await ask<CallReport>('cluster/calls')
+    const fromMs = last.atMs - DASHBOARD_LIMITS.callsWindowMs
+    reports = [...earlier.filter(({ atMs }) => atMs >= fromMs && atMs < last.atMs), last]
+    return contents(reports[0]!, last)
+  })
 }
 
 function contents(first: CallReport, last: CallReport): HTMLElement[] {
@@ -47,7 +29,9 @@ function contents(first: CallReport, last: CallReport): HTMLElement[] {
   const period = `in the last ${Math.round((last.atMs - first.atMs) / 1000)} s`
   const summary = `${rates.length === 0 ? 'No calls' : 'Calls'} of this node ${period}.`
   const table = (heading: string, direction: CallRate['direction']) => {
-    const rows = rates.filter((rate) => rate.direction === direction).map((rate) => rateRow(rate, last))
+    const rows = rates
+      .filter((rate) => rate.direction === direction)
+      .flatMap((rate) => [rateRow(rate, last), ...rate.codes.map(codeRow)])
     const heads = [heading, 'Per s', 'Errors', 'Mean ms', 'p99 ms'].map((text) =>
       element('th', { scope: 'col' }, text),
     )
@@ -55,7 +39,7 @@ function contents(first: CallReport, last: CallReport): HTMLElement[] {
     return rows.length === 0 ? [] : [element('table', {}, head, element('tbody', {}, ...rows))]
   }
   return [
-    element('p', { class: 'muted' }, first === last ? 'Measuring…' : summary),
+    note(first === last ? 'Measuring…' : summary),
     ...table('Sent', 'out'),
     ...table('Handled', 'in'),
     ...(last.avoided.length === 0 ? [] : [element('h3', {}, 'Avoided by routers')]),
@@ -65,11 +49,11 @@ function contents(first: CallReport, last: CallReport): HTMLElement[] {
 
 function rateRow(rate: CallRate, { latencyBoundsMs }: CallReport): HTMLElement {
   const name = rate.unit === '' ? rate.type : `${rate.unit}: ${rate.type}`
-  const warning = rate.codes.length === 0 ? {} : { class: 'is-warning', title: rate.codes.join(', ') }
+  const warning = rate.codes.length === 0 ? {} : { class: 'is-warning' }
   return element(
     'tr',
     {},
-    element('td', { title: name }, name),
+    element('td', {}, name),
     element('td', {}, figure(rate.perSecond)),
     element('td', warning, `${figure(100 * rate.errorShare)}%`),
     element('td', {}, figure(rate.meanMs)),
@@ -81,14 +65,13 @@ function rateRow(rate: CallRate, { latencyBoundsMs }: CallReport): HTMLElement {
   )
 }
 
+function codeRow(code: string): HTMLElement {
+  return element('tr', {}, element('td', { colspan: '5', class: 'is-warning' }, element('code', {}, code)))
+}
+
 function avoidedRow({ nodeId, role, type, reason }: AvoidedMember): HTMLElement {
-  return element(
-    'div',
-    { class: 'entry' },
-    element('b', {}, nodeId),
-    element('span', { class: 'verdict' }, role === '' ? type : `${type} to ${role}`),
-    element('p', { class: 'is-warning' }, REASONS[reason]),
-  )
+  const why = element('p', { class: 'is-warning' }, REASONS[reason])
+  return entry(nodeId, role === '' ? type : `${type} to ${role}`, why)
 }
 
 function figure(value: number): string {

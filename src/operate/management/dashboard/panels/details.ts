@@ -5,12 +5,13 @@ import { nodeText } from '../../../../cluster/text/events.js'
 import type { Member } from '../../../../membership/model/model.js'
 import { element } from '../../../page/element.js'
 import { digits } from '../../../page/format.js'
-import { post } from '../feed/poller.js'
+import { NoAnswer, post } from '../feed/poller.js'
 import { signIcon } from '../ring/sign-icon.js'
-import { memberText } from '../view/durations.js'
+import { clockText, memberText } from '../view/durations.js'
 import { ranksOf } from '../view/notes.js'
 import { type PageState, place, type Show, shownTime, showOnce } from './panel.js'
 import { phiText } from './tables.js'
+import { tokenDialog } from './token-dialog.js'
 
 type Fact = readonly [name: string, value: Node | string | readonly Node[]]
 
@@ -107,7 +108,7 @@ function linkText({ peers }: PageState, uid: Uid): string {
 function nodes({ view, focus }: PageState, uids: readonly Uid[]): readonly Node[] | string {
   if (uids.length === 0) return ''
   return uids.map((uid) => {
-    const button = element('button', { type: 'button', class: 'node' }, view.name(uid))
+    const button = element('button', { type: 'button', class: 'node', 'data-uid': uid }, view.name(uid))
     button.addEventListener('click', () => focus.select(uid))
     return button
   })
@@ -138,9 +139,6 @@ const DOWN: Action = {
   appliesTo: ({ status }) => status !== 'down',
 }
 
-/** Held only in memory. */
-let token = ''
-
 /** `show` offers the actions that apply to a member. */
 function actionButtons(): { readonly element: HTMLElement; show(member: Member): void } {
   let shown: Member | undefined
@@ -159,46 +157,26 @@ function actionButtons(): { readonly element: HTMLElement; show(member: Member):
   }
 }
 
-function confirm(
-  { path, name, consequence }: Action,
-  { uid, nodeId, address, status, reachability }: Member,
-): void {
+function confirm({ path, name, consequence }: Action, member: Member): void {
+  const { uid, nodeId, status, reachability } = member
   const onlyUnreachable = path === DOWN.path && reachability === 'unreachable'
   const recoveryNote = onlyUnreachable ? ' It is not downed if it has become reachable again.' : ''
-  const tokenInput = element('input', { type: 'password', autocomplete: 'off', required: '' })
-  tokenInput.value = token
-  const fault = element('p', { role: 'alert' })
-  const cancel = element('button', { type: 'button' }, 'Cancel')
-  const submit = element('button', { type: 'submit', class: 'go' }, `${name} ${nodeId}`)
-  const form = element(
-    'form',
-    {},
-    element('h2', {}, `${name} ${nodeId}?`),
-    element(
-      'p',
-      {},
-      `${nodeText({ uid, nodeId, address })} is ${status} and ${reachability}. ${consequence}${recoveryNote}`,
-    ),
-    element('label', {}, 'Management token ', tokenInput),
-    fault,
-    element('p', { class: 'orders' }, cancel, submit),
-  )
-  const dialog = element('dialog', { 'aria-label': `${name} ${nodeId}?` }, form)
-  cancel.addEventListener('click', () => dialog.close())
-  dialog.addEventListener('close', () => dialog.remove())
-  form.addEventListener('submit', (event) => {
-    event.preventDefault()
-    token = tokenInput.value
-    submit.disabled = true
-    post(path, token, { node: uid, ...(onlyUnreachable ? { onlyUnreachable } : {}) })
-      .then(() => dialog.close())
-      .catch((error: Error) => {
-        fault.textContent = error.message
-      })
-      .finally(() => {
-        submit.disabled = false
-      })
+  const text = `${nodeText(member)} is ${status} and ${reachability}. ${consequence}${recoveryNote}`
+  const command = `${name} ${nodeId}`
+  tokenDialog(`${command}?`, text, command, async (token, say) => {
+    // The command outlives its dialog, so the page reports it too.
+    const report = (outcome: string) =>
+      place('outcome').replaceChildren(`${clockText()} ${command}: ${outcome}`)
+    const unknown =
+      'the outcome is unknown. The command may still take effect, and Cancel does not withdraw it'
+    for (const show of [say, report]) show(`sent. Until the node answers, ${unknown}.`)
+    try {
+      await post(path, token, { node: uid, ...(onlyUnreachable && { onlyUnreachable }) })
+      return void report('the node has accepted the command.')
+    } catch (error) {
+      const why = `${(error as Error).message}${error instanceof NoAnswer ? `, so ${unknown}.` : ''}`
+      report(why)
+      throw new Error(why)
+    }
   })
-  document.body.append(dialog)
-  dialog.showModal()
 }

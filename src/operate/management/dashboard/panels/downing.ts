@@ -2,7 +2,7 @@
 import type { WhatIf } from '../../../../membership/downing/decide-all.js'
 import { element } from '../../../page/element.js'
 import type { LastDecision } from '../view/cluster-view.js'
-import { downingText } from '../view/durations.js'
+import { clockText, downingText } from '../view/durations.js'
 import { names } from '../view/headline.js'
 import { type Show, shownTime, showOnce } from './panel.js'
 import type { Shown } from './tables.js'
@@ -28,9 +28,8 @@ export function downingPanel(): Shown {
 }
 
 function decided({ strategy, decision, down, atMs }: LastDecision): HTMLElement {
-  const at = new Date(atMs).toISOString().slice(11, 19)
   const downed = down.length === 0 ? 'no member' : names(down)
-  return element('p', {}, `At ${at} ${strategy} decided ${decision}: ${downed}.`)
+  return element('p', {}, `At ${clockText(atMs)} ${strategy} decided ${decision}: ${downed}.`)
 }
 
 function whatIf({ strategy, settings, decision, down, evidence }: WhatIf): HTMLElement {

@@ -3,9 +3,10 @@
 import { element } from '../../../page/element.js'
 import type { FeedItem } from '../feed/event-feed.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
+import { clockText } from '../view/durations.js'
 import { EventBuffer } from '../view/event-buffer.js'
 import { type Entry, logEntries } from '../view/log-entries.js'
-import type { PageState, Show } from './panel.js'
+import { type PageState, type Show, searchInput } from './panel.js'
 import { wordsOf } from './search.js'
 
 const GAP = 'The dashboard was disconnected. Events from that period are missing'
@@ -89,7 +90,7 @@ function entryWriter(add: (entry: Entry) => void): EventLog['note'] {
 
 function emptyText(kept: number, openedAtMs: number): string {
   if (kept > 0) return 'No events match these filters'
-  return `No events since ${new Date(openedAtMs).toISOString().slice(11, 19)}, when this page was opened. Times are in UTC`
+  return `No events since ${clockText(openedAtMs)}, when this page was opened. Times are in UTC`
 }
 
 function makeControls() {
@@ -99,11 +100,7 @@ function makeControls() {
     { 'aria-label': 'Type of event' },
     element('option', { value: '' }, 'All types'),
   )
-  const text = element('input', {
-    type: 'search',
-    placeholder: 'Filter by text',
-    'aria-label': 'Filter by text',
-  })
+  const text = searchInput('Filter by text')
   const onlySelected = element('input', { type: 'checkbox' })
   const status = element('span', { class: 'muted' })
   const label = element('label', {}, onlySelected, ' selected member only')

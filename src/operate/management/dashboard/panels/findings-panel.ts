@@ -2,6 +2,7 @@
 
 import type { Uid } from '../../../../base/address.js'
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
+import { unreportedLines } from '../../../../cluster/text/unit-faults.js'
 import { element } from '../../../page/element.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
 import type { Finding } from '../view/failures.js'
@@ -21,7 +22,9 @@ export function findingsList(select: (uid: Uid) => void): (all: readonly Finding
   let showsAll = false
   const line = ({ severity, about, why, effects = [], uid }: Finding): HTMLElement => {
     const name =
-      uid === undefined ? element('strong', {}, about) : element('button', { type: 'button' }, about)
+      uid === undefined
+        ? element('strong', {}, about)
+        : element('button', { type: 'button', 'data-uid': uid }, about)
     name.addEventListener('click', () => uid !== undefined && select(uid))
     const below = effects.map((effect) => element('p', {}, effect))
     const text = element('div', {}, name, ' ', element('span', {}, why), ...below)
@@ -50,12 +53,14 @@ export function statusPanel(): Show {
     const { leadership, convergence, downing, detection, authority } = explanation
     const isWaiting = explanation.waits?.listed.some(({ reason }) => reason !== 'holder') === true
     const isCalm = authority?.wait === undefined && !authority?.pending?.length && !isWaiting
+    const [unreported = ''] = unreportedLines(explanation.members)
     // Unhealthy subsystems already appear among the problems.
     const facts = [
       ['Leader', leadership.why, leadership.leader !== undefined],
       ['Convergence', convergence.why, convergence.converged],
       ['Downing', downing.why, downing.undecided.length === 0],
       ['Authority', authority?.why ?? '', authority !== undefined && isCalm],
+      ['Unknown', unreported, unreported !== ''],
       ['Quarantined', quarantineText(explanation), explanation.quarantined.length > 0],
       ['Detection', detection.why, true],
     ] as const

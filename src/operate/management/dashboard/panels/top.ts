@@ -2,6 +2,8 @@
 import { durationText } from '../../../../cluster/text/duration.js'
 import { nodeText } from '../../../../cluster/text/events.js'
 import { element } from '../../../page/element.js'
+import { DASHBOARD_LIMITS } from '../limits.js'
+import { seconds } from '../view/durations.js'
 import { findings } from '../view/findings.js'
 import { type Headline, headline, plain, type Severity } from '../view/headline.js'
 import { type PageState, place, type Show, shownTime, showOnce } from './panel.js'
@@ -66,7 +68,11 @@ export function headlinePanel(): Show {
     // Freeze countdowns while disconnected, because the node's decisions are unknown.
     const atMs = shownTime(page, nowMs)
     const isStale = feed.is !== 'live' || page.isSilent || (fault !== undefined && view.members.length > 0)
-    const own = headline(view, atMs)
+    const ageMs = nowMs - page.askedAtMs
+    const age =
+      isStale || ageMs < DASHBOARD_LIMITS.silentAfterMs ? '' : ` (failures as of ${seconds(ageMs)} ago)`
+    const known = headline(view, atMs)
+    const own = { ...known, text: known.text + age }
     if (own.severity !== 'calm') return show(own, view.cluster, isStale)
     // Only the explanation tells whether the service works.
     if (view.explanation === undefined && !isStale) return show('Waiting for the node')
@@ -105,7 +111,7 @@ export function connectionPanel(connect: () => void): Show {
 }
 
 function connectionText(
-  { feed, fault, heardAtMs, view, isSilent }: PageState,
+  { feed, fault, heardAtMs, askedAtMs, view, isSilent }: PageState,
   nowMs: number,
 ): { readonly state: 'live' | 'waiting' | 'stale'; readonly words: string } {
   const old = view.self === undefined ? '' : `This view is ${durationText(nowMs - heardAtMs)} old: `
@@ -116,6 +122,11 @@ function connectionText(
   if (feed.is === 'connecting')
     return { state: view.self === undefined ? 'waiting' : 'stale', words: `${old}connecting` }
   if (isSilent) return { state: 'stale', words: `${old}the node does not answer` }
-  if (fault !== undefined) return { state: 'stale', words: `Events are live, details are stale: ${fault}` }
-  return { state: 'live', words: 'Live' }
+  const details =
+    view.explanation === undefined ? 'no details yet' : `details are ${seconds(nowMs - askedAtMs)} old`
+  if (fault !== undefined) return { state: 'stale', words: `Events are live, ${details}: ${fault}` }
+  return {
+    state: nowMs - askedAtMs < DASHBOARD_LIMITS.silentAfterMs ? 'live' : 'stale',
+    words: `Live; ${details}`,
+  }
 }

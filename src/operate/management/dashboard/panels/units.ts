@@ -4,44 +4,20 @@ import { ownershipNotes, shardRanges, waitersText } from '../../../../cluster/te
 import { element } from '../../../page/element.js'
 import { ask } from '../feed/poller.js'
 import { DASHBOARD_LIMITS } from '../limits.js'
-import { showOnce } from './panel.js'
-import type { Shown } from './tables.js'
+import { entry, note, type PolledPanel, polledPanel, searchInput } from './panel.js'
 
-export function unitsPanel(): Shown {
-  const label = 'Filter by name prefix'
-  const prefix = element('input', { type: 'search', placeholder: label, 'aria-label': label })
-  const list = element('div', { class: 'ownership', tabindex: '0' }, 'Loading…')
-  let dueMs = 0
-  let isLoading = false
-  prefix.addEventListener('input', () => {
-    dueMs = 0
-  })
-  const load = async (): Promise<void> => {
-    isLoading = true
-    try {
-      const ownership = await ask<Ownership>(`cluster/units?${new URLSearchParams({ prefix: prefix.value })}`)
-      showOnce(list, JSON.stringify(ownership), () => contents(ownership))
-    } catch (error) {
-      const text = `Cannot load units and locks: ${(error as Error).message}`
-      showOnce(list, text, () => [text])
-    }
-    isLoading = false
-  }
-  return {
-    element: element('div', {}, element('div', { class: 'bar' }, prefix), list),
-    show: (_, nowMs) => {
-      if (isLoading || nowMs < dueMs) return
-      dueMs = nowMs + DASHBOARD_LIMITS.unitsEveryMs
-      void load()
-    },
-  }
+export function unitsPanel(): PolledPanel {
+  const prefix = searchInput('Filter by name prefix')
+  const load = async () =>
+    contents(await ask(`cluster/units?${new URLSearchParams({ prefix: prefix.value })}`))
+  return polledPanel('ownership', DASHBOARD_LIMITS.unitsEveryMs, load, prefix)
 }
 
 function contents(ownership: Ownership): HTMLElement[] {
   const section = (heading: string, rows: HTMLElement[]) =>
     rows.length === 0 ? [] : [element('h3', {}, heading), ...rows]
   return [
-    ...ownershipNotes(ownership).map((note) => element('p', {}, note)),
+    ...ownershipNotes(ownership).map((text) => element('p', {}, text)),
     ...section('Units', ownership.units.map(unitRow)),
     ...section('Locks', ownership.locks.map(lockRow)),
   ]
@@ -64,12 +40,6 @@ function lockRow(lock: LockOwnership): HTMLElement {
 }
 
 function row(name: string, status: string, details: string, why: string | undefined): HTMLElement {
-  return element(
-    'div',
-    { class: 'entry' },
-    element('b', {}, name),
-    element('span', { class: 'verdict' }, status),
-    element('p', { class: 'muted' }, details),
-    ...(why === undefined ? [] : [element('p', { class: 'is-warning' }, why)]),
-  )
+  const below = why === undefined ? [] : [element('p', { class: 'is-warning' }, why)]
+  return entry(name, status, note(details), ...below)
 }

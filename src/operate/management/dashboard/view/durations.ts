@@ -9,6 +9,11 @@ export function seconds(ms: number): string {
   return ms < 10_000 ? `${Math.max(0, Math.ceil(ms / 1000))} s` : durationText(ms)
 }
 
+/** The time of day in UTC. */
+export function clockText(atMs = Date.now()): string {
+  return new Date(atMs).toISOString().slice(11, 19)
+}
+
 /** Undefined while the explanation is older than the member's latest change. */
 export function memberText(view: ClusterView, uid: Uid, nowMs: number): string | undefined {
   const facts = view.facts(uid)

@@ -107,7 +107,7 @@ function separateWork(
         .filter((one) => causeOfWork(one) === cause)
         .map(({ kind, name }) => `${kind} ${JSON.stringify(name)}`),
     )
-    cause.effects.push(`this work waits: ${names([...work].map((nodeId) => ({ nodeId })))}`)
+    cause.effects.push(`this work waits: ${names([...work])}`)
     cause.severity = 'alarm'
   }
   const otherPending = pending.filter((one) => {

@@ -3,7 +3,7 @@
 import type { Uid } from '../../../../base/address.js'
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
 import { nodeText } from '../../../../cluster/text/events.js'
-import { faultLines } from '../../../../cluster/text/unit-faults.js'
+import { FAULT_KINDS, faultLines, waitsBesideFaults } from '../../../../cluster/text/unit-faults.js'
 import { timedPendingText, waitLines } from '../../../../cluster/text/waits.js'
 import type { ClusterView } from './cluster-view.js'
 import { convergenceText, downingText, memberText } from './durations.js'
@@ -53,34 +53,29 @@ function caughtUp(view: ClusterView, explanation: ClusterExplanation): ClusterEx
 export function failingCallFindings({
   failingCalls = [],
 }: Pick<ClusterExplanation, 'failingCalls'>): Finding[] {
-  return failingCalls.map(({ why }) => ({ severity: 'alarm', about: 'Failing calls', why }))
+  return failingCalls.map(({ why, isPartial }) => ({
+    severity: isPartial ? 'warning' : 'alarm',
+    about: 'Failing calls',
+    why,
+  }))
 }
 
 /** Waiting for the holder of a lock is normal, and is not listed. */
 function ofWork(explanation: ClusterExplanation): Finding[] {
   const { authority, waits, faults = [], badDisks = [], wrongClocks = [] } = explanation
   const whyOf = (nodes: readonly { why: string }[]) => nodes.slice(0, LISTED_MAX).map(({ why }) => why)
-  const listed = waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
+  const listed = waitsBesideFaults(explanation).listed.filter(({ reason }) => reason !== 'holder')
   const lines = listed.length === 0 ? [] : waitLines({ listed, omitted: waits?.omitted ?? 0 }, LISTED_MAX)
   const pending = (authority?.pending ?? []).slice(0, LISTED_MAX).map(timedPendingText)
-  const linesOf = (reason: string) =>
-    faultLines(
-      faults.filter((one) => one.reason === reason),
-      LISTED_MAX,
-    )
   const entries = (severity: Severity, about: string, texts: readonly string[]) =>
     texts.map((why): Finding => ({ severity, about, why }))
   return [
     ...entries('alarm', 'Authority', authority?.wait === undefined ? [] : [authority.why]),
     ...entries('alarm', 'Waiting', lines),
-    ...entries('alarm', 'Cannot save', linesOf('save')),
-    ...entries('alarm', 'Cannot load', linesOf('load')),
-    ...entries('alarm', 'Failing alarm', linesOf('alarm')),
-    ...entries('alarm', 'Crash loop', linesOf('crash')),
-    ...entries('alarm', 'Parked message', linesOf('parked')),
-    ...entries('alarm', 'Blocked session', linesOf('session')),
-    ...entries('warning', 'Pending message', linesOf('pending')),
-    ...entries('warning', 'Hung handler', linesOf('hang')),
+    ...Object.entries(FAULT_KINDS).flatMap(([reason, [severity, heading]]) => {
+      const those = faults.filter((one) => one.reason === reason)
+      return entries(severity, heading, faultLines(those, LISTED_MAX))
+    }),
     ...entries(lines.length > 0 ? 'alarm' : 'warning', 'Authority', pending),
     ...entries('warning', 'Disk', whyOf(badDisks)),
     ...entries('warning', 'Clock', whyOf(wrongClocks)),

@@ -1,9 +1,11 @@
 /** Summarises the cluster in one line: the first problem of its members, and then each kind of failing work. */
 
 import type { ClusterExplanation } from '../../../../cluster/diagnostics/explanation.js'
+import { FAULT_KINDS, waitsBesideFaults } from '../../../../cluster/text/unit-faults.js'
 import { zonesText } from '../../../../cluster/text/zones.js'
 import type { Member } from '../../../../membership/model/model.js'
 import { zonesOf } from '../../../../membership/model/zones.js'
+import { SUBSCRIBERS } from '../../../../messaging/dispatch/topic-names.js'
 import type { ClusterView } from './cluster-view.js'
 import { seconds } from './durations.js'
 
@@ -117,7 +119,7 @@ function decisionText({ explanation, explainedAtMs }: ClusterView, nowMs: number
 function authorityWait({ explanation }: ClusterView): Headline | undefined {
   const wait = explanation?.authority?.wait
   if (wait === undefined) return undefined
-  const missing = wait.missing.map(({ address, nodeId = address }) => ({ nodeId }))
+  const missing = wait.missing.map(({ address, nodeId = address }) => nodeId)
   const subject =
     wait.reason === 'arbiter' ? 'the arbiter' : names(missing, wait.missingCount) || 'other nodes'
   if (wait.reason === 'voterChange') return plain('alarm', `A change of voters is waiting for ${subject}`)
@@ -160,10 +162,10 @@ function failingDisks({ explanation }: ClusterView): Headline | undefined {
 
 /** Beside an unreachable member, a second duration would seem to contradict the first. */
 function waitingWork({ explanation }: ClusterView, showsDuration: boolean): Headline | undefined {
-  const listed = explanation?.waits?.listed.filter(({ reason }) => reason !== 'holder') ?? []
+  const listed = waitsBesideFaults(explanation ?? {}).listed.filter(({ reason }) => reason !== 'holder')
   if (listed.length === 0) return undefined
   const all = [...new Set(listed.map(({ kind, name }) => `${kind} ${name}`))]
-  const who = names(all.map((nodeId) => ({ nodeId })))
+  const who = names(all)
   if (!showsDuration) return plain('alarm', `Waiting: ${who}`)
   const longestMs = Math.max(...listed.map(({ forMs }) => forMs))
   return { severity: 'alarm', text: `Waiting for ${seconds(longestMs)}: ${who}`, spoken: `Waiting: ${who}` }
@@ -172,35 +174,25 @@ function waitingWork({ explanation }: ClusterView, showsDuration: boolean): Head
 export function failingCalls({
   failingCalls: all = [],
 }: Pick<ClusterExplanation, 'failingCalls'>): Headline | undefined {
-  const types = all.map(({ type, unit }) => ({ nodeId: unit === '' ? type : `${type} to ${unit}` }))
-  return types.length === 0 ? undefined : plain('alarm', `Failing calls: ${names(types)}`)
+  const types = all.map(({ type, unit }) =>
+    unit === '' ? type : `${type} to ${unit === SUBSCRIBERS ? 'its subscribers' : unit}`,
+  )
+  const severity = all.every(({ isPartial }) => isPartial) ? 'warning' : 'alarm'
+  return types.length === 0 ? undefined : plain(severity, `Failing calls: ${names(types)}`)
 }
-
-const FAULT_HEADINGS = [
-  ['save', 'alarm', 'Failing saves'],
-  ['load', 'alarm', 'Entities cannot load'],
-  ['alarm', 'alarm', 'Failing alarms'],
-  ['crash', 'alarm', 'Crash loops'],
-  ['parked', 'alarm', 'Parked messages'],
-  ['session', 'alarm', 'Blocked sessions'],
-  ['pending', 'warning', 'Pending messages'],
-  ['hang', 'warning', 'Hung handlers'],
-] as const
 
 function unitFaults({ explanation }: ClusterView): Headline[] {
   const { faults = [] } = explanation ?? {}
-  return FAULT_HEADINGS.flatMap(([reason, severity, heading]) => {
+  return Object.entries(FAULT_KINDS).flatMap(([reason, [severity, heading]]) => {
     const all = new Set(faults.filter((fault) => fault.reason === reason).map(({ name }) => name))
-    return all.size === 0
-      ? []
-      : plain(severity, `${heading}: ${names([...all].map((nodeId) => ({ nodeId })))}`)
+    return all.size === 0 ? [] : plain(severity, `${heading}: ${names([...all])}`)
   })
 }
 
 function remoteOutage({ explanation }: ClusterView): Headline | undefined {
   const lost = (explanation?.dataCenters ?? []).filter(({ reachability }) => reachability === 'unreachable')
   if (lost.length === 0) return undefined
-  const named = names(lost.map(({ name }) => ({ nodeId: name })))
+  const named = names(lost.map(({ name }) => name))
   return plain(
     'warning',
     `Data centre${lost.length === 1 ? '' : 's'} ${named} cannot be reached; this one keeps running`,
@@ -248,8 +240,8 @@ function numberText(value: number): string {
   return value.toLocaleString('en')
 }
 
-export function names(nodes: readonly Pick<Member, 'nodeId'>[], total = nodes.length): string {
-  const listed = nodes.slice(0, NAMES_MAX).map(({ nodeId }) => nodeId)
+export function names(nodes: readonly (Pick<Member, 'nodeId'> | string)[], total = nodes.length): string {
+  const listed = nodes.slice(0, NAMES_MAX).map((one) => (typeof one === 'string' ? one : one.nodeId))
   const more = total - listed.length
   return more === 0 ? listed.join(', ') : `${listed.join(', ')} and ${more} more`
 }

@@ -32,11 +32,11 @@ export function transportFindings(status: TransportStatus): Finding[] {
 
 export function transportHeadline(status: TransportStatus): Headline {
   const { why, routers, callerCount } = status
-  const outages = routers.filter(isOut).map(({ name }) => ({ nodeId: name }))
+  const outages = routers.filter(isOut).map(({ name }) => name)
   const failed = routers
     .filter((router) => !isOut(router))
     .flatMap(failedOf)
-    .map(({ address }) => ({ nodeId: address }))
+    .map(({ address }) => address)
   const problems = joined([
     why === undefined ? undefined : plain('warning', `Not ready: ${why}`),
     outages.length === 0 ? undefined : plain('alarm', `No instance: ${names(outages)}`),
