@@ -18,6 +18,8 @@ export function exportLedgers(world: World, from: Process) {
     for await (const { id, state, version = 0 } of stored()) {
       // Such a line has only stored messages.
       if (state === undefined) continue
+      // After a rollback, the previous release exports skein's own entries too, as the changelog says.
+      if (from.isOld && id.startsWith('\x01')) continue
       const { revision, total } = state as Ledger
       const { depth, mustBeDiscarded } = world.history.revisions[revision]!
       if (from.isCrashed) return

@@ -164,6 +164,10 @@ export class UnitMessages {
     )
   }
 
+  get isClosed(): boolean {
+    return this.#isClosed
+  }
+
   /** Waits between two attempts, but no longer than until the signal aborts or the node closes. */
   pause(ms: number, signal?: AbortSignal): Promise<void> {
     return new Promise((resolve) => {

@@ -273,7 +273,8 @@ export class Outbox {
     } catch (error) {
       if (verdictOf(error) === 'noReceipts') return this.#handOver(message, limits)
       let outcome: Outcome | 'none' | undefined = message.maybeHandled ? undefined : 'failed'
-      const mayWait = () => clock.nowMs() < deadlineMs && !limits.signal?.aborted && !this.table.hasEnded
+      const mayWait = () =>
+        clock.nowMs() < deadlineMs && !limits.signal?.aborted && !this.table.hasEnded && !post.isClosed
       // The error does not show whether another attempt, or a part of this one, has had an effect.
       for (let retries = 0; outcome === undefined && isAnswer(error) && mayWait(); retries += 1) {
         outcome = await this.#outcomeOf(message, true)

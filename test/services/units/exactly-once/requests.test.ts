@@ -202,3 +202,21 @@ it.each([
   expect(failure).toMatchObject({ code: 'ERR_SKEIN_TIMEOUT', maybeHandled: true })
   expect(await cents('anna', 'ben')).toEqual(expected)
 })
+
+it('stops asking for the outcome of a failed request when its node closes', async () => {
+  const all = await wallets()
+  const node = all.test.running[0]!
+  await all.call('anna', () => all.request('ben', add(0)))
+  node.use(async (call, next) => {
+    try {
+      return await next()
+    } catch (error) {
+      if (call.direction === 'out' && call.entity === 'ben') queueMicrotask(() => void node.close())
+      throw error
+    }
+  })
+  let hasEnded = false
+  all.request('anna', () => all.request('ben', fail).finally(() => (hasEnded = true))).catch(() => {})
+  await all.test.advance(1000)
+  expect(hasEnded).toBe(true)
+})
