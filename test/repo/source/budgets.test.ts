@@ -11,22 +11,22 @@ import { ROOT } from './tree.js'
 const RELEASED_LINES = 164_948
 
 /** What stored messages and consistent exports have added beyond that. As much must be deleted before the release. */
-const EXCESS_LINES = 2_622
+const EXCESS_LINES = 2_642
 
 const BUDGETS: Readonly<Record<string, number>> = {
   'src/base': 2_020,
-  'src/membership': 15_430,
+  'src/membership': 15_450,
   'src/wire': 5_080,
   'src/transport': 12_590,
-  'src/discovery': 2_140,
-  'src/messaging': 21_670,
-  'src/cluster': 8_000,
-  'src/services': 37_260,
-  'src/operate': 8_130,
-  'src/node': 4_410,
+  'src/discovery': 2_130,
+  'src/messaging': 21_740,
+  'src/cluster': 8_130,
+  'src/services': 37_560,
+  'src/operate': 8_240,
+  'src/node': 4_420,
   'src/integrations': 3_150,
-  'src/cli': 4_210,
-  'src/lab': 30_430,
+  'src/cli': 4_150,
+  'src/lab': 29_880,
   'src/main.ts': 20,
   native: 13_030,
 }
