@@ -1,6 +1,7 @@
 /** When a holder aborts its work: after a pause (A5), and while witnesses echo (W3). */
 import { expect, test } from 'vitest'
 import { HeldLease } from '../../../src/services/authority/protocol/held-lease.js'
+import type { Witnesses } from '../../../src/services/authority/protocol/record.js'
 
 /** The process pauses from just after 100 ms until 4500 ms. */
 function paused(leaseMs: number) {
@@ -47,3 +48,30 @@ test.each([
   lease.advance(5100)
   expect(lease).toMatchObject(expected)
 })
+
+test.each([
+  ['have stopped', 15_000, 28_000, undefined],
+  ['go on', 10_000, 10_000, 14_600],
+  ['have lasted until the limit', 28_000, 28_000, 31_000],
+])(
+  'after a blocked loop, the time for a renewal depends on the echoes, which %s',
+  (_, echoedAtMs, nowMs, abortAtMs) => {
+    const lease = new HeldLease(
+      () => {},
+      () => echoedAtMs,
+    )
+    const witnesses = { id: 'list', limitMs: 30_000 } as Witnesses
+    const grant = {
+      type: 'grant',
+      history: 'one',
+      term: 1,
+      since: 1,
+      requestedAtMs: 0,
+      leaseMs: 4600,
+    } as const
+    lease.receive({ ...grant, witnesses: 'list' }, witnesses, 0)
+    lease.awaitRenewal(nowMs, false)
+    lease.advance(nowMs)
+    expect(lease.abortAtMs).toBe(abortAtMs)
+  },
+)

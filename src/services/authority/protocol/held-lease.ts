@@ -57,18 +57,25 @@ export class HeldLease {
    * the event loop was blocked, the witnesses decide while they can, so that a cut-off holder aborts before a takeover.
    */
   awaitRenewal(nowMs: number, hasFrozen: boolean): void {
+    if (!hasFrozen) this.#readEchoes(nowMs)
     const limitAtMs = (this.#basis?.grant.requestedAtMs ?? 0) + (this.#basis?.witnesses?.limitMs ?? 0)
-    if (!hasFrozen && nowMs + RENEWAL_TIMEOUT_MS < limitAtMs) return
+    const haveEchoesStopped = this.untilMs < Math.min(nowMs, limitAtMs - 1)
+    const isDecided = this.#basis?.witnesses !== undefined && haveEchoesStopped
+    if (!hasFrozen && (isDecided || nowMs + RENEWAL_TIMEOUT_MS < limitAtMs)) return
     this.#resumedAtMs = nowMs
     this.abortAtMs = Math.max(this.untilMs, nowMs + RENEWAL_TIMEOUT_MS)
   }
 
   /** Extends the lease by the latest echoes, or ends it. */
   advance(nowMs: number): void {
+    this.#readEchoes(nowMs)
+    if (this.abortAtMs !== undefined && nowMs >= this.abortAtMs) this.lose('expired')
+  }
+
+  #readEchoes(nowMs: number): void {
     const basis = this.#basis
     if (this.abortAtMs !== undefined && basis !== undefined && nowMs >= this.echoedAtMs + REREAD_MS)
       this.#extend(this.#endOf(basis.grant, basis.witnesses, nowMs), basis.witnesses)
-    if (this.abortAtMs !== undefined && nowMs >= this.abortAtMs) this.lose('expired')
   }
 
   lose(cause: 'expired' | 'superseded'): void {
