@@ -54,6 +54,7 @@ export function attempt(
   options: AttemptOptions,
   isOneWay = false,
 ): Promise<Uint8Array> {
+  const startMs = courier.clock.nowMs()
   return new Promise((resolve, reject) => {
     const onFailed = (error: unknown, maybeHandled: boolean) => {
       const isBehind = verdictOf(error) === 'cut'
@@ -61,7 +62,9 @@ export function attempt(
       call.maybeHandled ||= maybeHandled || isBehind
       if (!isBehind) return reject(error)
       stamper.takeCut?.(cutIn(error as Error))
-      resolve(attempt(courier, call, stamper, options, isOneWay))
+      const timeoutMs =
+        options.timeoutMs && Math.max(1, Math.floor(startMs + options.timeoutMs - courier.clock.nowMs()))
+      resolve(attempt(courier, call, stamper, { ...options, timeoutMs }, isOneWay))
     }
     const message = new PendingMessage(call.to, call.type, resolve, onFailed, isOneWay)
     message.fixedHeaders = call.fixedHeaders
