@@ -157,7 +157,7 @@ spec:
           lifecycle:
             preStop:
               sleep: { seconds: 5 }
-          # No CPU limit: throttling pauses the process, which its peers may mistake for a failure.
+          # No CPU limit: throttling delays every call that the pod serves or replicates.
           resources:
             requests: { cpu: 100m, memory: 128Mi }
             limits: { memory: 512Mi }
