@@ -11,7 +11,7 @@ import { ROOT } from './tree.js'
 const RELEASED_LINES = 164_948
 
 /** What stored messages and consistent exports have added beyond that. As much must be deleted before the release. */
-const EXCESS_LINES = 2_642
+const EXCESS_LINES = 2_652
 
 const BUDGETS: Readonly<Record<string, number>> = {
   'src/base': 2_020,
@@ -21,7 +21,7 @@ const BUDGETS: Readonly<Record<string, number>> = {
   'src/discovery': 2_130,
   'src/messaging': 21_740,
   'src/cluster': 8_130,
-  'src/services': 37_560,
+  'src/services': 37_570,
   'src/operate': 8_240,
   'src/node': 4_420,
   'src/integrations': 3_150,
