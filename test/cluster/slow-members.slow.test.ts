@@ -35,20 +35,17 @@ it('a lane that opens over a slow link is not relayed', async () => {
   expect(sumOf(test.nodes, 'lanesRelayed')).toBe(0)
 })
 
-it('a lane that has ended while its node was blocked opens again over a slow link, and is not relayed', async () => {
+it.for([0, 5000, 10_000])('a lane to a member that blocks at %i ms is not dropped as stuck', async (atMs) => {
   await using test = await testCluster(3, { setup })
   const [, a, b] = test.nodes as [Cluster, Cluster, Cluster]
-  const ends = [a.self.address, b.self.address] as const
   await test.advanceUntil(a.request(b.self, 'size', 'x'))
-  test.network.setLatency(...ends, { minMs: 400, maxMs: 400 })
-  test.network.setLatency(ends[1], ends[0], { minMs: 400, maxMs: 400 })
-  test.network.blockLoop(a.self.address)
-  await test.advance(1000)
-  test.network.reset(...ends)
-  await test.advance(8000)
-  test.network.unblockLoop(a.self.address)
-  await test.advanceUntil(a.request(b.self, 'size', 'x', PATIENT))
-  expect(a.counters()['lanesRelayed']).toBe(0)
+  await test.advance(atMs)
+  test.network.blockLoop(b.self.address)
+  const size = a.request(b.self, 'size', 'x', PATIENT).then(text)
+  await test.advance(25_000)
+  test.network.unblockLoop(b.self.address)
+  expect(await test.advanceUntil(size)).toBe('1')
+  expect(sumOf(test.nodes, 'lanesStuck')).toBe(0)
 })
 
 it('the only relay also carries a lane that falls silent later', async () => {

@@ -173,9 +173,7 @@ export class RelayedPeers implements RelayMonitor<PeerLink> {
     const isHeard = route.silentTicks === 0 && association.hasSocket
     if (isHeard) this.onHeard(route)
     if (route.outcome !== undefined) this.applySearchOutcome(route, route.outcome)
-    // A peer may close a socket because this node was blocked. That is no sign of a failed link.
-    const isOwnFault = this.hasLagged && route.isReopening
-    const maySearch = route.silentTicks > 0 && this.searches < LIMITS.searchesMax && !isOwnFault
+    const maySearch = route.silentTicks > 0 && this.searches < LIMITS.searchesMax
     if (maySearch && route.isDue(this.searchThreshold(link))) void this.search(route)
     if (isHeard || this.distances.get(association.uid) !== DISTANCE.lost)
       this.setDistance(association.uid, route.measure())

@@ -100,12 +100,6 @@ export class Route {
     return !hasFailed && !this.lanes.some((lane) => lane.isOpen && isLongest(lane))
   }
 
-  /** True if the silent lanes are opening after one failure, which may be the end of their last socket. */
-  get isReopening(): boolean {
-    const isFirst = this.link.association.failures === 1 && !this.isKnownCut
-    return isFirst && !this.silentLanes.some((lane) => lane.isOpen)
-  }
-
   /**
    * The search threshold for probes. The first search must start before `unreachableTimeoutMs` ends the
    * association.
