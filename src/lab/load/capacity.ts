@@ -10,10 +10,10 @@ import type { Advice, ViewResult } from './result.js'
 export const NEEDS = {
   /** Monitoring links, a listener, and lanes (data connections) to and from four partners. */
   descriptorsPerNode: 36,
-  /** Monitoring links, a listener, and connections to the coordinator, four neighbours and the members of routers. */
-  descriptorsWithServices: 40,
-  /** The coordinator has a link and a lane to each member. */
-  coordinatorDescriptorsPerNode: 2,
+  /** Monitoring links, a listener, and connections to the witnesses, four neighbours and the members of routers. */
+  descriptorsWithServices: 49,
+  /** Nine witnesses and the coordinator have a link to each member, and the latter a lane. They may share a process. */
+  coordinatorDescriptorsPerNode: 11,
   /** A link and a lane to a new peer, at both ends, for the call and for one more that its handler makes. */
   descriptorsPerCall: 8,
   /** Frequent calls reuse connections, so the estimate for a program's calls ends here. */
@@ -64,7 +64,7 @@ export function processesForProgram(
   const descriptorsEach =
     NEEDS.descriptorsWithServices + Math.min(ofCalls, 2 * nodes, NEEDS.callDescriptorsMax)
   // A node warns of a shortage at nine tenths of the limit.
-  const room = 0.9 * descriptors - Math.min(nodes * NEEDS.coordinatorDescriptorsPerNode, descriptors / 2)
+  const room = 0.9 * descriptors - Math.min(nodes * NEEDS.coordinatorDescriptorsPerNode, 0.6 * descriptors)
   return Math.ceil((nodes * descriptorsEach) / room)
 }
 

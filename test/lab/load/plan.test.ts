@@ -154,7 +154,7 @@ describe('the processes for a program', () => {
       services: { callsPerSecond: 20 },
     } as const
     expect(() => layOut(config, ROOM)).not.toThrow()
-    expect(addedProcesses(989, ROOM, config)).toHaveLength(4)
+    expect(addedProcesses(989, ROOM, config)).toHaveLength(9)
   })
 
   it('are as many as the user asks for', () => {
