@@ -86,6 +86,6 @@ export function firstName(bytes: Uint8Array): string | undefined {
   return end === 2 || bytes.length < end ? undefined : readName(bytes, 2, end)
 }
 
-function nameEnd(bytes: Uint8Array): number {
+export function nameEnd(bytes: Uint8Array): number {
   return 2 + ((bytes[0] ?? 0) | ((bytes[1] ?? 0) << 8))
 }

@@ -12,17 +12,15 @@ import {
   type Handleable,
   type MessageType,
   typeOf,
-  withInput,
   withOutputRules,
 } from '../../messaging/codecs/message-type.js'
-import { payloadOf } from '../../messaging/codecs/shape.js'
-import { noteUnitType } from '../../messaging/dispatch/subject.js'
+import { payloadOf, type Refuse, readRange } from '../../messaging/codecs/shape.js'
+import { firstName, nameEnd, noteUnitType } from '../../messaging/dispatch/subject.js'
 import { UNIT_TOPIC } from '../../messaging/dispatch/topics.js'
 import { refusedInput } from '../../messaging/invalid-message.js'
 import { noteHandler, resumeTurn } from '../../messaging/turns/running-turn.js'
 import type { HandlerContext } from '../../messaging/types.js'
 import { withInPlace } from './delivery/in-place.js'
-import { splitName } from './delivery/protocol.js'
 import { type DeepReadonly, markReadOnly } from './state/read-only.js'
 import type { UnitAnswer, UnitContext } from './unit.js'
 
@@ -128,10 +126,10 @@ function callCase(
 ): NowOrLater<UnitAnswer> {
   // A hosted unit has its state first, which may be bytes too.
   const bytesAt = args.length > 1 && isBytes(args[1]) ? 1 : 0
-  const typed = splitName(args[bytesAt] as Uint8Array)
-  const found = typed && byTopic.get(typed.name)
-  if (typed === undefined || found === undefined)
-    throw noHandlerError(typed?.name.slice(0, SHOWN_TOPIC_MAX), [...byTopic.keys()])
+  const bytes = args[bytesAt] as Uint8Array
+  const topic = firstName(bytes)
+  const found = byTopic.get(topic ?? '')
+  if (found === undefined) throw noHandlerError(topic?.slice(0, SHOWN_TOPIC_MAX), [...byTopic.keys()])
   const { type, handler } = found
   // Speed: a typed state always has three arguments, which need no array.
   const invoke = (value: never) =>
@@ -139,7 +137,9 @@ function callCase(
       ? handler(value, args[1 - bytesAt], args[2])
       : handler(value, ...args.filter((_, at) => at !== bytesAt))
   const take = (args.length === 1 ? handler : invoke) as (value: unknown) => unknown
-  return encode(type, withInput(type, typed.rest, take, resumeTurn))
+  const refuse: Refuse = (issues, cause) => refusedInput(type.topic, issues, cause)
+  const value = readRange(type.input, bytes, nameEnd(bytes), bytes.length, refuse)
+  return encode(type, value instanceof Promise ? value.then(resumeTurn(take)) : take(value))
 }
 
 /** Like `answerOf`, but JSON stays a string. */

@@ -91,17 +91,13 @@ function receive(
   const stamp = splitStamp(message.name)?.stamp
   const { length } = message.rest
   let result: NowOrLater<Payload | undefined>
-  let extendsDrain = false
-  const refuseIfDraining = () => {
-    if (!needsLongerDrain(ports, supervisor, context)) return
-    extendsDrain = true
-    // The message has waited in a mailbox.
-    if (result instanceof Promise) supervisor.drain.extendFor(result)
-  }
-  refuseIfDraining()
+  let extendsDrain = needsLongerDrain(ports, supervisor, context)
   // Runs just before the handler, because the message may have waited in a mailbox.
   const refuseLate = () => {
-    refuseIfDraining()
+    if (needsLongerDrain(ports, supervisor, context)) {
+      extendsDrain = true
+      if (result instanceof Promise) supervisor.drain.extendFor(result)
+    }
     if (!authority.hasLease) throw new RequestDeclined('it is renewing its lease')
     if (isGivenUp(context, runtime.clock.nowMs())) throw new RequestExpired(`${UNIT_TOPIC}/${name}`, length)
   }

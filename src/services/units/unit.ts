@@ -64,7 +64,7 @@ export interface RefuseLate {
 }
 
 export interface RunningUnit {
-  /** If true, messages are not serialized, and `handle` gets borrowed bytes and the headers. */
+  /** If true, messages are not serialized, and `handle` gets borrowed bytes. */
   readonly isConcurrent?: boolean
   /** Where it stores messages, receipts and keys. */
   readonly storage?: UnitStorage | undefined
@@ -74,7 +74,6 @@ export interface RunningUnit {
         bytes: Uint8Array,
         turn: Turn,
         refuseLate?: RefuseLate,
-        headers?: MessageHeaders,
         mayUseInPlace?: boolean,
       ) => TurnResult | Promise<TurnResult>)
     | undefined

@@ -264,13 +264,11 @@ export class UnitMessages {
     const stamp = message.stamp?.(keepsReceiptsIn(this.#directory.get(UNIT_PREFIX + message.unit)))
     message.sentTo = uid
     message.maybeHandled = true
-    const options = {
-      timeoutMs,
-      signal,
-      headers,
-      [IS_ONE_WAY]: isOneWay,
-      [FIXED_HEADERS]: message.fixedHeaders,
-    }
+    // Speed: `request` checks its options again, unless they name only a timeout.
+    const options =
+      signal === undefined && headers === undefined
+        ? { timeoutMs, [IS_ONE_WAY]: isOneWay }
+        : { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay, [FIXED_HEADERS]: message.fixedHeaders }
     const answered =
       stamp instanceof RequestDeclined
         ? Promise.reject(asReceived(stamp))

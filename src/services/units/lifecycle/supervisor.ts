@@ -176,14 +176,30 @@ export class UnitSupervisor {
     const incarnation = this.admit(borrowed)
     const { unit } = incarnation
     const turn = new Turn(incarnation.turns, headers, attempt)
+    const deliver = () =>
+      unit.isConcurrent === true
+        ? (unit.handle!(borrowed, turn, refuseLate, mayUseInPlace) as NowOrLater<UnitAnswer>)
+        : released(this.#inMailbox(incarnation, turn, borrowed, refuseLate, mayUseInPlace), this.name)
+    this.drain.enter()
+    return whenDone(deliver, this.#onAnswer, this.#onFailure)
+  }
+
+  /** A singleton or job has one mailbox. A shard has one for each entity instead. */
+  #inMailbox(
+    incarnation: Incarnation,
+    turn: Turn,
+    borrowed: Uint8Array,
+    refuseLate: RefuseLate,
+    mayUseInPlace: boolean,
+  ): NowOrLater<TurnResult> {
+    const { unit } = incarnation
     const inPlace = mayUseInPlace && this.#mailbox.isIdle ? inPlaceOf(unit.handle) : undefined
-    const bytes = unit.isConcurrent === true || inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
+    const bytes = inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
     const answer = () => {
       // The unit may have stopped or restarted while the message was queued.
       if (incarnation !== this.#running || !this.isRunning) throw new RequestDeclined(this.#whyNotStarted)
       if (unit.handle === undefined) throw new Error(`${this.name} has no message handler`)
-      if (unit.isConcurrent === true) return unit.handle(bytes, turn, refuseLate, turn.headers, mayUseInPlace)
-      const handler: (bytes: Uint8Array, turn: Turn) => NowOrLater<TurnResult> = inPlace ?? unit.handle
+      const handler = inPlace ?? unit.handle
       const result = withHeaders(incarnation.context, turn.headers, () =>
         this.#program.isPersisted
           ? handler.call(unit, bytes, turn)
@@ -191,11 +207,7 @@ export class UnitSupervisor {
       )
       return this.#ports.faults?.watch(this.name, undefined, bytes, result) ?? result
     }
-    this.drain.enter()
-    const queued = () =>
-      released(turn.unlessCycle(this.#mailbox.message(bytes.length, refuseLate, answer, bytes)), this.name)
-    const inTurn = unit.isConcurrent === true ? (answer as () => NowOrLater<UnitAnswer>) : queued
-    return whenDone(inTurn, this.#onAnswer, this.#onFailure)
+    return turn.unlessCycle(this.#mailbox.message(bytes.length, refuseLate, answer, bytes))
   }
 
   /** Like `handle`, for an attempt that may have a receipt. */

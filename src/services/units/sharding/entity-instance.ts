@@ -9,6 +9,8 @@ import { andThen, type NowOrLater } from '../../../base/platform/now-or-later.js
 import { isBytes, isThenable, notBytes } from '../../../messaging/bytes.js'
 import { NO_HEADERS } from '../../../messaging/headers.js'
 import { noteHandler, outsideTurns } from '../../../messaging/turns/running-turn.js'
+import { withHeaders } from '../delivery/current-message.js'
+import { inPlaceOf } from '../delivery/in-place.js'
 import { type Mailbox, showCertificate } from '../delivery/mailbox.js'
 import { isCode, unlessFenced } from '../lifecycle/errors.js'
 import { nothingToSave, withReceipt } from '../save.js'
@@ -73,6 +75,10 @@ export class EntityInstance implements StateSlot, InstanceSlot {
   readonly #mailbox: Mailbox
   readonly #ports: InstancePorts
   #entity: RunningEntity | undefined
+  /** Speed: with many entities, each object that a message reads is a cache miss. So these repeat other fields. */
+  readonly #signal: AbortSignal
+  #handler: RunningEntity['handle'] | undefined
+  #inPlace: RunningEntity['handle'] | undefined
   /** The `stop` hook runs while the instance is `passivating`, or `stopping` with its shard. */
   #phase: 'starting' | 'running' | 'passivating' | 'stopping' | 'stopped' = 'starting'
   /** The numbers of the last requested and the last recorded snapshot, which may complete out of order. */
@@ -93,6 +99,7 @@ export class EntityInstance implements StateSlot, InstanceSlot {
   ) {
     this.#mailbox = mailbox
     this.#ports = ports
+    this.#signal = signal
     const { name, fence, ready } = ports.context
     this.context = {
       name,
@@ -122,7 +129,20 @@ export class EntityInstance implements StateSlot, InstanceSlot {
 
   /** True if the next message needs another instance: after an undo, or after the signal of a draining shard. */
   get mustRestart(): boolean {
-    return this.isDiscarded || this.context.signal.aborted
+    return this.isDiscarded || this.#signal.aborted
+  }
+
+  /** True if it can handle the next message. */
+  get isReady(): boolean {
+    return this.#phase === 'running' && !this.mustRestart
+  }
+
+  /** The in-place variant of its handler, if it is ready and has one. An entity may replace its `handle`. */
+  get inPlace(): RunningEntity['handle'] | undefined {
+    if (!this.isReady) return undefined
+    const { handle } = this.#entity!
+    if (handle !== this.#handler) [this.#handler, this.#inPlace] = [handle, inPlaceOf(handle)]
+    return this.#inPlace
   }
 
   started(entity: RunningEntity): void {
@@ -144,8 +164,12 @@ export class EntityInstance implements StateSlot, InstanceSlot {
     if (gate !== undefined && !isUntouched) states.wake(this.id)
   }
 
-  /** Runs `handler`, which is the entity's `handle` or its in-place variant. */
-  handle(turn: Turn, handler: RunningEntity['handle'], message: Uint8Array): NowOrLater<TurnResult> {
+  /** Runs the entity's `handle`, or else its in-place variant. */
+  handle(turn: Turn, message: Uint8Array, handler = this.#entity!.handle): NowOrLater<TurnResult> {
+    return withHeaders(this.context, turn.headers, () => this.#run(turn, message, handler))
+  }
+
+  #run(turn: Turn, message: Uint8Array, handler: RunningEntity['handle']): NowOrLater<TurnResult> {
     const entity = this.#entity
     this.hasSaved = false
     if (this.state !== undefined) return handler.call(entity, message, turn)

@@ -12,11 +12,8 @@ import { withTimeout } from '../../../base/time/with-timeout.js'
 import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import { RequestDeclined } from '../../../messaging/failures.js'
-import { type MessageHeaders, NO_HEADERS } from '../../../messaging/headers.js'
 import { inSlices, type Priority, visitAll } from '../../snapshots/changes/slices.js'
 import { SNAPSHOT_LIMITS } from '../../snapshots/limits.js'
-import { withHeaders } from '../delivery/current-message.js'
-import { inPlaceOf } from '../delivery/in-place.js'
 import { Mailbox } from '../delivery/mailbox.js'
 import { readEntityMessage } from '../delivery/protocol.js'
 import type { UnitStorage } from '../exactly-once/message-table.js'
@@ -99,7 +96,8 @@ export class Entities {
   readonly #factory: EntityFactory | TypedEntities
   readonly #context: UnitContext
   readonly #ports: EntityPorts
-  readonly #idle: IdleTracker<Resident>
+  /** Undefined without `passivateAfterMs`. */
+  readonly #idle: IdleTracker<Resident> | undefined
   /** Entities that have started or had a message since their last snapshot. Undefined without `remember`. */
   readonly #touched: Set<Resident> | undefined
   readonly #gate: SaveGate | undefined
@@ -126,10 +124,8 @@ export class Entities {
     this.stopping = new ShardStop(context, this.#residents, ports)
     this.#touched = ports.saveState && new Set()
     this.#states = states
-    this.#idle = new IdleTracker(ports.clock, ports.passivateAfterMs, (resident) =>
-      this.#passivateIfIdle(resident),
-    )
-    const { clock, alarms, saveState, copies, failed, snapshots } = ports
+    const { clock, alarms, saveState, copies, failed, snapshots, passivateAfterMs } = ports
+    if (passivateAfterMs !== undefined) this.#idle = new IdleTracker(clock, passivateAfterMs, passivateIfIdle)
     const gate = saveState && new SaveGate(states, saveState)
     this.#gate = gate
     const hasShardStopped = () => this.#hasStopped
@@ -259,7 +255,6 @@ export class Entities {
     bytes: Uint8Array,
     turn: Turn,
     refuseLate: RefuseLate = () => {},
-    headers = NO_HEADERS,
     mayUseInPlace = true,
   ): NowOrLater<Payload | undefined> {
     const { id, message: borrowed } = readEntityMessage(bytes)
@@ -270,12 +265,11 @@ export class Entities {
     }
     turn.address(id, this.stopping.signal)
     const resident = this.#residentOf(id)
-    const { mailbox, entity, instance } = resident
-    // Safety: the bytes are reused while the message waits for a restart.
-    const startsAtOnce = mailbox.isIdle && instance?.mustRestart === false
-    const inPlace = mayUseInPlace && startsAtOnce ? inPlaceOf(entity?.handle) : undefined
+    const { mailbox } = resident
+    // Safety: the bytes are reused while the message waits for its turn, or for a start.
+    const inPlace = mayUseInPlace && mailbox.isIdle ? resident.instance?.inPlace : undefined
     const message = inPlace !== undefined ? borrowed : new Uint8Array(borrowed)
-    const handle = () => this.#answer(resident, turn, message, refuseLate, headers, inPlace)
+    const handle = () => this.#answer(resident, turn, message, refuseLate, inPlace)
     const result = turn.unlessCycle(mailbox.message(message.length, refuseLate, handle, message))
     if (mailbox.depth > 0) this.busyMailboxes.set(mailbox, id)
     const answer = this.#gate === undefined ? result : released(result, this.#context.name, id)
@@ -368,7 +362,7 @@ export class Entities {
 
   async stop(): Promise<void> {
     this.#isPastFinalSave = true
-    this.#idle.end()
+    this.#idle?.end()
     const count = this.#residents.size
     const stops = await this.#beginAll(this.#residents.values(), (resident) =>
       resident.mailbox.turn(() => resident.instance?.stop()),
@@ -382,52 +376,40 @@ export class Entities {
     turn: Turn,
     message: Uint8Array,
     refuseLate: RefuseLate,
-    headers: MessageHeaders,
     inPlace: RunningEntity['handle'] | undefined,
   ): NowOrLater<TurnResult> {
+    const { id } = resident
     // The sender retries with the shard's next owner.
     if (this.#context.signal.aborted) throw new RequestDeclined()
     // A message ahead in the mailbox may have removed the alarm, or the entity.
-    if (refuseLate.isAlarm && !this.#alarms?.isDue(resident.id)) return undefined
-    const handle = (entity: RunningEntity) => {
+    if (refuseLate.isAlarm && !this.#alarms?.isDue(id)) return undefined
+    const handle = () => {
       if (this.#hasStopped) throw new RequestDeclined()
       this.#touched?.add(resident)
-      if (refuseLate.isAlarm) {
-        const admit = () => this.#admitAlarm(resident.id, refuseLate)
-        return this.#watch(resident.id, '(alarm)', entity.alarm?.(turn, admit))
-      }
-      const instance = resident.instance!
-      const result = withHeaders(instance.context, headers, () =>
-        instance.handle(turn, inPlace ?? entity.handle, message),
-      )
-      return this.#watch(resident.id, message, result)
+      if (!refuseLate.isAlarm)
+        return this.#watch(id, message, resident.instance!.handle(turn, message, inPlace))
+      const admit = () => this.#admitAlarm(id, refuseLate)
+      return this.#watch(id, '(alarm)', resident.entity!.alarm?.(turn, admit))
     }
     const startAndHandle = async () => {
       if (resident.instance?.mustRestart) await resident.instance.endForRestart()
-      const entity = resident.entity ?? (await this.#createEntity(resident))
+      if (resident.entity === undefined) await this.#createEntity(resident)
       if (!this.#hasStopped) refuseLate()
-      return await handle(entity)
+      return await handle()
     }
     const fail = (error: unknown): never => {
       if (error instanceof RequestDeclined) throw error
       turn.messages?.end(throwing(error))
-      const topic = this.#topicOf(resident.id)
-      if (resident.entity === undefined) throw new DeliveryFailure(topic, error, 'start')
-      throw new HandlerFailure(topic, error)
+      if (resident.entity === undefined) throw new DeliveryFailure(this.#topicOf(id), error, 'start')
+      throw new HandlerFailure(this.#topicOf(id), error)
     }
-    return whenDone(
-      () =>
-        resident.entity === undefined || resident.instance!.mustRestart
-          ? startAndHandle()
-          : handle(resident.entity),
-      (answer) => {
-        if (!this.#isPastFinalSave || (this.#ports.saveState === undefined && !this.#hasStopped))
-          return answer ?? undefined
-        const why = `${resident.id} has moved to another node meanwhile, and what this message did is not saved`
-        throw new DeliveryFailure(this.#topicOf(resident.id), new Error(why), 'ownership')
-      },
-      fail,
-    )
+    const pass = (answer: TurnResult) => {
+      if (!this.#isPastFinalSave || (this.#ports.saveState === undefined && !this.#hasStopped))
+        return answer ?? undefined
+      const why = `${id} has moved to another node meanwhile, and what this message did is not saved`
+      throw new DeliveryFailure(this.#topicOf(id), new Error(why), 'ownership')
+    }
+    return whenDone(resident.instance?.isReady ? handle : startAndHandle, pass, fail)
   }
 
   #topicOf(entity: string): string {
@@ -441,12 +423,12 @@ export class Entities {
   #residentOf(id: string): Resident {
     const known = this.#residents.get(id)
     if (known !== undefined) {
-      this.#idle.delete(known)
+      this.#idle?.delete(known)
       return known
     }
     const mailbox = new Mailbox(() => {
       if (this.busyMailboxes.size > 0) this.busyMailboxes.delete(resident.mailbox)
-      if (resident.entity !== undefined) return this.#idle.add(resident)
+      if (resident.entity !== undefined) return this.#idle?.add(resident)
       this.#residents.delete(id)
       this.#clearStale(resident)
       this.#touched?.delete(resident)
@@ -457,7 +439,7 @@ export class Entities {
   }
 
   /** Creates the entity, within a mailbox turn. After a failure, the next message tries again. */
-  async #createEntity(resident: Resident): Promise<RunningEntity> {
+  async #createEntity(resident: Resident): Promise<void> {
     const { id, mailbox } = resident
     const instance = new EntityInstance(id, mailbox, this.stopping.signal, this.#instancePorts)
     const { clock, abandonAfterMs } = this.#ports
@@ -482,7 +464,6 @@ export class Entities {
       this.#ports.faults?.recovered('load', this.#context.name, id)
       resident.instance = instance
       this.#touched?.add(resident)
-      return made
     } catch (error) {
       void instance.stop()
       if (!instance.context.signal.aborted) this.#ports.faults?.failed('load', this.#context.name, id, error)
@@ -552,11 +533,6 @@ export class Entities {
     return andThen(instance?.collect(), onCollected) ?? undefined
   }
 
-  /** Passivates an entity whose idle time has expired. */
-  #passivateIfIdle(resident: Resident): void {
-    if (resident.mailbox.isIdle) void resident.instance?.passivate()
-  }
-
   #query(bytes: Uint8Array, refuseLate: RefuseLate): NowOrLater<Uint8Array> {
     this.#commands ??= new ShardCommands({
       ...this.#ports,
@@ -591,6 +567,10 @@ export class Entities {
   }
 }
 
+function passivateIfIdle({ mailbox, instance }: Resident): void {
+  if (mailbox.isIdle) void instance?.passivate()
+}
+
 function copyOf(state: Uint8Array | undefined): Uint8Array | undefined {
   return state && new Uint8Array(state)
 }
@@ -601,24 +581,21 @@ function copyOf(state: Uint8Array | undefined): Uint8Array | undefined {
  */
 export class IdleTracker<T> {
   readonly #sinceMs = new Map<T, number>()
-  readonly #clock: ShellClock
-  readonly #afterMs: number | undefined
-  readonly #onExpired: (entry: T) => void
   #timer: { cancel(): void } | undefined
   #isOver = false
 
-  /** An entry is removed and passed to `onExpired` after `afterMs`. Undefined disables the tracking. */
-  constructor(clock: ShellClock, afterMs: number | undefined, onExpired: (entry: T) => void) {
-    this.#clock = clock
-    this.#afterMs = afterMs
-    this.#onExpired = onExpired
-  }
+  /** An entry is removed and passed to `onExpired` after `afterMs`. */
+  constructor(
+    private readonly clock: ShellClock,
+    private readonly afterMs: number,
+    private readonly onExpired: (entry: T) => void,
+  ) {}
 
   /** Adding an existing entry does not reset its idle time. */
   add(entry: T): void {
-    if (this.#afterMs === undefined || this.#isOver || this.#sinceMs.has(entry)) return
-    this.#sinceMs.set(entry, this.#clock.nowMs())
-    this.#timer ??= this.#clock.schedule(this.#afterMs, () => this.#expire(this.#afterMs!))
+    if (this.#isOver || this.#sinceMs.has(entry)) return
+    this.#sinceMs.set(entry, this.clock.nowMs())
+    this.#timer ??= this.clock.schedule(this.afterMs, () => this.#expire())
   }
 
   delete(entry: T): void {
@@ -631,17 +608,17 @@ export class IdleTracker<T> {
     this.#sinceMs.clear()
   }
 
-  #expire(afterMs: number): void {
+  #expire(): void {
     this.#timer = undefined
-    const nowMs = this.#clock.nowMs()
+    const nowMs = this.clock.nowMs()
     for (const [entry, sinceMs] of this.#sinceMs) {
-      const leftMs = sinceMs + afterMs - nowMs
+      const leftMs = sinceMs + this.afterMs - nowMs
       if (leftMs > 0) {
-        this.#timer = this.#clock.schedule(leftMs, () => this.#expire(afterMs))
+        this.#timer = this.clock.schedule(leftMs, () => this.#expire())
         return
       }
       this.#sinceMs.delete(entry)
-      this.#onExpired(entry)
+      this.onExpired(entry)
     }
   }
 }
