@@ -211,14 +211,12 @@ export class Database {
     return result
   }
 
-  async #apply(operations: readonly Operation[], sync: boolean): Promise<void> {
-    try {
-      await this.#level.batch([...operations], { sync })
-    } catch (error) {
+  #apply(operations: readonly Operation[], sync: boolean): Promise<void> {
+    return this.#level.batch(operations as Operation[], { sync }).catch(async (error) => {
       // If the old values cannot be read, skip the rollback, but still reopen to protect later writes.
       this.#rollback = await this.#rollbackFor(operations.map(({ key }) => key)).catch(() => [])
       throw error
-    }
+    })
   }
 
   async #rollbackFor(keys: readonly string[]): Promise<readonly Operation[]> {

@@ -58,9 +58,13 @@ export class DiskWatchdog {
       this.#pending.add(pending)
       if (call.isWrite) this.#pendingWrites += 1
       this.#timer ??= this.#clock.schedule(TICK_MS, this.#tick)
-      const end = () => this.#ended(pending)
-      task.then(end, end)
-      task.then(resolve, reject)
+      const end =
+        <Outcome>(settle: (outcome: Outcome) => void) =>
+        (outcome: Outcome) => {
+          this.#ended(pending)
+          settle(outcome)
+        }
+      task.then(end(resolve), end(reject))
     })
   }
 

@@ -52,18 +52,24 @@ export class WriteMonitor {
   async over<T>(write: () => Promise<T>): Promise<T> {
     try {
       const result = await write()
-      this.#isFailing = false
-      this.#reason = undefined
+      this.succeeded()
       return result
     } catch (error) {
-      this.#reason = reasonOf(error)
-      if (!this.#isFailing) {
-        this.#isFailing = true
-        const fault = `it cannot be written: ${reasonOf(error)}`
-        this.#onFault({ path: this.#path, fault, setAside: undefined })
-      }
+      this.failed(error)
       throw error
     }
+  }
+
+  succeeded(): void {
+    this.#isFailing = false
+    this.#reason = undefined
+  }
+
+  failed(error: unknown): void {
+    this.#reason = reasonOf(error)
+    if (this.#isFailing) return
+    this.#isFailing = true
+    this.#onFault({ path: this.#path, fault: `it cannot be written: ${this.#reason}`, setAside: undefined })
   }
 }
 

@@ -21,6 +21,7 @@ interface Write {
 }
 
 const STAGING_BYTES = 128 * 1024
+const RESOLVED = Promise.resolve()
 
 export class LevelStorage implements Storage {
   readonly dataDir: string
@@ -66,8 +67,7 @@ export class LevelStorage implements Storage {
       get: (key) => this.#get(prefix + checkKey(key)),
       getMany: (keys) => this.#getMany(keys.map((key) => prefix + checkKey(key))),
       entries: (from = '') => this.#entries(prefix, from),
-      write: async (changes) =>
-        this.#write(changes.map((change) => operationOf(prefix, change, this.#allocate))),
+      write: (changes) => this.#write(prefix, changes),
     }
     this.#parts.set(name, part)
     return part
@@ -135,18 +135,19 @@ export class LevelStorage implements Storage {
     )
   }
 
-  #write(operations: readonly Operation[]): Promise<void> {
-    this.#refuseIfClosed()
-    if (operations.length === 0) return Promise.resolve()
-    const bytes = bytesOf(operations)
-    if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > STORAGE_LIMITS.queuedBytesMax)
-      throw new SkeinError(
-        'ERR_SKEIN_STORAGE',
-        `the disk under ${this.dataDir} cannot keep up: ${this.#waitingBytes} bytes are queued; this write was refused`,
-        { retryable: true },
-      )
-    this.#waitingBytes += bytes
+  #write(prefix: string, changes: readonly Change[]): Promise<void> {
     return new Promise((resolve, reject) => {
+      const operations = changes.map((change) => operationOf(prefix, change, this.#allocate))
+      this.#refuseIfClosed()
+      if (operations.length === 0) return resolve()
+      const bytes = bytesOf(operations)
+      if (this.#waitingBytes > 0 && this.#waitingBytes + bytes > STORAGE_LIMITS.queuedBytesMax)
+        throw new SkeinError(
+          'ERR_SKEIN_STORAGE',
+          `the disk under ${this.dataDir} cannot keep up: ${this.#waitingBytes} bytes are queued; this write was refused`,
+          { retryable: true },
+        )
+      this.#waitingBytes += bytes
       this.#waiting.push({ operations, bytes, resolve, reject })
       this.#writing ??= this.#drain()
     })
@@ -154,14 +155,16 @@ export class LevelStorage implements Storage {
 
   async #drain(): Promise<void> {
     // Batch the writes of one turn.
-    await Promise.resolve()
+    await RESOLVED
     while (this.#waiting.length > 0) {
       const group = this.#nextGroup()
       const operations = group.length === 1 ? group[0]!.operations : group.flatMap((one) => one.operations)
       try {
-        await this.#writes.over(() => this.#database.write(operations))
+        await this.#database.write(operations)
+        this.#writes.succeeded()
         for (const write of group) write.resolve()
       } catch (error) {
+        this.#writes.failed(error)
         const refused = storageError(`${this.dataDir} cannot be written; its earlier data is intact`, error)
         for (const write of group) write.reject(refused)
       }

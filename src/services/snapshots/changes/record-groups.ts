@@ -1,7 +1,10 @@
 /** Combines records into bounded groups, each for one write or one message, and with one completion. */
+import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import type { EventLoop } from '../../../base/time/clock.js'
 import { SNAPSHOT_LIMITS } from '../limits.js'
 import { turnEnds } from './slices.js'
+
+const RESOLVED = Promise.resolve()
 
 interface Group<Item, Result> {
   readonly items: Item[]
@@ -19,7 +22,7 @@ export class RecordGroups<Item, Result> {
    */
   constructor(
     private readonly loop: EventLoop | undefined,
-    private readonly commit: (items: readonly Item[]) => Promise<Result>,
+    private readonly commit: (items: readonly Item[]) => NowOrLater<Result>,
   ) {}
 
   /** Returns the same promise for all items of a group. */
@@ -36,14 +39,17 @@ export class RecordGroups<Item, Result> {
   #openGroup(): Group<Item, Result> {
     const items: Item[] = []
     const nextTurn = () => turnEnds(this.loop)
-    const result = (this.#committing?.then(nextTurn, nextTurn) ?? Promise.resolve()).then(async () => {
+    const end = () => {
+      if (this.#committing === result) this.#committing = undefined
+    }
+    const result: Promise<Result> = (this.#committing?.then(nextTurn, nextTurn) ?? RESOLVED).then(() => {
       if (this.#open?.items === items) this.#open = undefined
-      this.#committing = result
-      try {
-        return await this.commit(items)
-      } finally {
-        if (this.#committing === result) this.#committing = undefined
+      const committed = this.commit(items)
+      if (committed instanceof Promise) {
+        this.#committing = result
+        committed.then(end, end)
       }
+      return committed
     })
     this.#open = { items, bytes: 0, result }
     return this.#open

@@ -230,13 +230,13 @@ export class Committer {
     void outbox.add(write, record.length)
   }
 
-  readonly #append = async (writes: readonly Write[]): Promise<void> => {
+  readonly #append = (writes: readonly Write[]): void => {
     const { local, peers, clock } = this.parts
     const { member, isLocal } = writes[0]!
     this.#outboxes.delete(member.uid)
     if (!isLocal) {
       const records = writes.map(({ record }) => record!)
-      return this.#complete(writes, peers.append(member, records))
+      return void this.#complete(writes, peers.append(member, records))
     }
     const diskTime = startDiskTime(clock)
     const groups = new Map<Promise<Appended>, Write[]>()

@@ -178,9 +178,7 @@ export function serveReplicas(cluster: ServiceCluster, parts: ServerParts): void
       return { later: isDiscarded(mark, claim?.discarded) ? claim : undefined } satisfies Verdict
     }),
   )
-  cluster.handle(WIRE_TOPICS.append, async (batch, { from }) =>
-    encodeReply(await appendAll(parts, batch, from.uid)),
-  )
+  cluster.handle(WIRE_TOPICS.append, (batch, { from }) => appendAll(parts, batch, from.uid).then(encodeReply))
   cluster.handleStream(
     WIRE_TOPICS.appendLarge,
     boundedHandler((batch, writer) => appendAll(parts, batch, writer)),

@@ -21,7 +21,7 @@ import { abandoned, isCode } from '../lifecycle/errors.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { Activity, FaultTracker } from '../operator/fault-tracker.js'
 import { type CommandPorts, ShardCommands } from '../operator/shard-commands.js'
-import { released, type TurnResult, throwing } from '../state/held-response.js'
+import { HeldResponse, released, type TurnResult, throwing } from '../state/held-response.js'
 import { SaveGate } from '../state/save-gate.js'
 import type { StateType } from '../state/state-type.js'
 import { alarmOf } from '../state/stored-record.js'
@@ -406,6 +406,7 @@ export class Entities {
     const pass = (answer: TurnResult) => {
       if (!this.#isPastFinalSave || (this.#ports.saveState === undefined && !this.#hasStopped))
         return answer ?? undefined
+      if (answer instanceof HeldResponse) answer.saved.catch(() => {})
       const why = `${id} has moved to another node meanwhile, and what this message did is not saved`
       throw new DeliveryFailure(this.#topicOf(id), new Error(why), 'ownership')
     }

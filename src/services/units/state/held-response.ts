@@ -9,17 +9,12 @@ import { isBytes } from '../../../messaging/bytes.js'
 import type { UnitAnswer } from '../unit.js'
 import { topicOf } from '../unit-names.js'
 
-const ignore = () => {}
-
 export class HeldResponse {
-  /** `respond` returns the handler's answer, or throws its error. */
+  /** `respond` returns the handler's answer, or throws its error. Whoever drops it must catch `saved`. */
   constructor(
     readonly saved: Promise<unknown>,
     readonly respond: () => UnitAnswer,
-  ) {
-    // A shard that has stopped drops the response unread.
-    saved.catch(ignore)
-  }
+  ) {}
 }
 
 /** The result of one turn of a mailbox. */
