@@ -58,13 +58,10 @@ export class DiskWatchdog {
       this.#pending.add(pending)
       if (call.isWrite) this.#pendingWrites += 1
       this.#timer ??= this.#clock.schedule(TICK_MS, this.#tick)
-      const end =
-        <Outcome>(settle: (outcome: Outcome) => void) =>
-        (outcome: Outcome) => {
-          this.#ended(pending)
-          settle(outcome)
-        }
-      task.then(end(resolve), end(reject))
+      task.then(
+        (result) => resolve(this.#ended(pending, result)),
+        (error) => reject(this.#ended(pending, error)),
+      )
     })
   }
 
@@ -76,14 +73,16 @@ export class DiskWatchdog {
     })
   }
 
-  #ended(call: Pending): void {
+  /** Returns the outcome of the call. */
+  #ended<T>(call: Pending, outcome: T): T {
     this.#pending.delete(call)
     if (call.isWrite) this.#pendingWrites -= 1
     // A cache can answer reads while all writes hang.
     if (call.isWrite || this.#pendingWrites === 0) this.#idleMs = 0
-    if (this.#pending.size > 0) return
+    if (this.#pending.size > 0) return outcome
     this.#timer?.cancel()
     this.#timer = this.#fault = undefined
+    return outcome
   }
 
   readonly #tick = (): void => {

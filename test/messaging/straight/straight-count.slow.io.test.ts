@@ -17,6 +17,14 @@ async function count(options: object): Promise<{ calls: number; promises: number
   return counts
 }
 
+it.skipIf(NATIVE_MISSING)('an isolated call to an entity passes few layers', async () => {
+  const { stdout } = await promisify(execFile)(process.execPath, [FIXTURE, '{"isEntity":true}'])
+  const { calls, promises } = JSON.parse(stdout)
+  // The count is 316.
+  expect(calls).toBeLessThanOrEqual(325)
+  expect(promises).toBeLessThanOrEqual(5)
+})
+
 describe.skipIf(NATIVE_MISSING)('an isolated, routed call takes the straight path', () => {
   it.each(['member', 'client', 'transport'])('from a %s', async (caller) => {
     const { calls, promises } = await count({ caller })

@@ -97,6 +97,17 @@ describe('an entity', () => {
     expect(Buffer.concat(kept).toString()).toBe('"a""b""c""d"'.repeat(2))
   })
 
+  test('may replace its handler', async () => {
+    const second = dispatch(on(add, () => 'second'))
+    const entity: { handle: Entity['handle'] } = { handle: dispatch(on(add, () => 'first')) }
+    const { entities, turns } = shard(() => entity)
+    const bytes = Buffer.concat([entityHead('x'), unitHead('add'), Buffer.from('""')])
+    const ask = async () => Buffer.from((await entities.handle(bytes, new Turn(turns))) ?? '').toString()
+    expect([await ask(), await ask()]).toEqual(['"first"', '"first"'])
+    entity.handle = second
+    expect(await ask()).toBe('"second"')
+  })
+
   test('is called through a proxy around dispatch', async () => {
     const handle = new Proxy(dispatch(on(add, (value) => value)), { apply: () => '!' })
     expect(await deliverTo(handle)).toBe('!!!!')

@@ -17,41 +17,33 @@ import { encodeName, encodeType, join } from './protocol.js'
 import type { Route } from './route.js'
 import type { Stamp } from './stamp.js'
 
-/** A unit or entity, with the encoded prefix of its messages. */
+/** A unit or entity. */
 export class Recipient implements Addressee {
-  #routeHead: Payload | undefined
-  #head: Payload = ''
-
   constructor(
     readonly unit: string,
     readonly entity: string | undefined,
     readonly route: Route,
   ) {}
 
-  /** The prefix for the route's last location. */
-  get head(): Payload {
-    const { head } = this.route
-    if (head !== this.#routeHead) {
-      this.#routeHead = head
-      this.#head = this.entity === undefined ? head : join(head, encodeName(this.entity))
-    }
-    return this.#head
-  }
-
-  /** Prefixes a payload with its recipient and type. The result does not refer to the caller's memory. */
+  /**
+   * Prefixes a payload with its recipient, at the route's last location, and with its type. The result does not refer
+   * to the caller's memory.
+   */
   frameOf(type: MessageType | undefined, payload: unknown): Payload {
-    if (type !== undefined) return join(join(this.head, encodeType(type)), payload as Payload)
+    const { route, entity } = this
+    const head = entity === undefined ? route.head : join(route.head, encodeName(entity))
+    if (type !== undefined) return join(join(head, encodeType(type)), payload as Payload)
     // Speed: a valid payload does not build the text for the error below.
-    if (typeof payload === 'string') return join(this.head, Buffer.from(payload))
+    if (typeof payload === 'string') return join(head, Buffer.from(payload))
     const bytes = isBytes(payload) ? payload : bytesOfText(payload, `the message to ${textOfAddressee(this)}`)
-    return join(this.head, bytes)
+    return join(head, bytes)
   }
 }
 
 export class PendingMessage implements UnitMessage, Linked<PendingMessage> {
   readonly unit: string
   readonly entity: string | undefined
-  /** `prepare` sets the fields from here to `signal`. */
+  /** `submit` sets the fields from here to `signal`, once the call has passed its checks. */
   id!: number
   /** The unit's location when the message was accepted. */
   location!: UnitLocation
@@ -88,25 +80,6 @@ export class PendingMessage implements UnitMessage, Linked<PendingMessage> {
   ) {
     this.unit = to.unit
     this.entity = to.entity
-  }
-
-  /** Adds what is known once the call has passed its checks. */
-  prepare(
-    id: number,
-    location: UnitLocation,
-    frame: Payload,
-    bytes: number,
-    deadlineMs: number,
-    options: Pick<PendingMessage, 'idempotent' | 'headers' | 'signal'>,
-  ): void {
-    this.id = id
-    this.location = location
-    this.frame = frame
-    this.bytes = bytes
-    this.deadlineMs = deadlineMs
-    this.idempotent = options.idempotent
-    this.headers = options.headers
-    this.signal = options.signal
   }
 
   /** The frame, addressed to this tenure of the owner. */

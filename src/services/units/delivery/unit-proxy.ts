@@ -199,14 +199,19 @@ export class UnitMessages {
       const headersJson = headers && stringifyHeaders(headers)
       if (this.#isClosed) throw errors.closed(to, false)
       if (signal?.aborted === true) throw errors.aborted(to, false)
-      const bytes =
-        Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
       // The cluster may refuse to run any unit. While it first starts, it may extend the timeout instead.
       const hindrance = location.isAvailable ? undefined : this.hindrance?.()
       if (hindrance?.refusal !== undefined)
         throw new SkeinError('ERR_SKEIN_INVALID_OPTION', hindrance.refusal)
-      const deadlineMs = clock.nowMs() + timeoutMs + (hindrance?.extraMs ?? 0)
-      message.prepare(++this.#lastId, location, frame, bytes, deadlineMs, options)
+      message.id = ++this.#lastId
+      message.location = location
+      message.frame = frame
+      message.bytes =
+        Buffer.byteLength(frame) + (headersJson === undefined ? 0 : Buffer.byteLength(headersJson))
+      message.deadlineMs = clock.nowMs() + timeoutMs + (hindrance?.extraMs ?? 0)
+      message.idempotent = options.idempotent
+      message.headers = headers
+      message.signal = signal
       // A change of owner can resend an idempotent message at any time.
       if (message.idempotent) message.asyncContext = new AsyncResource(ASYNC_TYPE)
       if (signal !== undefined) this.#watchSignal(message)

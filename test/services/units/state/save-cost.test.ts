@@ -6,7 +6,7 @@ import { testCluster } from '../../../support/test-cluster.js'
 
 const add = message<void, number>('add')
 
-test('a call and its save in a full batch create at most 30 promises on all three nodes', async () => {
+test('a call and its save in a full batch create at most 26 promises on all three nodes', async () => {
   const cluster = await testCluster({ nodes: 3, snapshots: 'replicated' })
   onTestFinished(() => cluster.close())
   const [carts] = cluster.nodes.map((node) =>
@@ -25,5 +25,5 @@ test('a call and its save in a full batch create at most 30 promises on all thre
     expect(counts).toEqual(entities.map(() => round))
     fewest = Math.min(fewest, promises)
   }
-  expect(fewest / entities.length).toBeLessThanOrEqual(30)
+  expect(fewest / entities.length).toBeLessThanOrEqual(26)
 })
