@@ -46,6 +46,8 @@ export interface StoredMessage {
   readonly headers?: Readonly<Record<string, string>> | undefined
   /** What outgoing interceptors have derived from the async context of its handler. */
   readonly contextHeaders?: Readonly<Record<string, string>> | undefined
+  /** The names of all headers that it had in that context. */
+  readonly headerNames?: readonly string[] | undefined
   readonly isRequest?: boolean | undefined
   /** Why it is parked. */
   readonly error?: string | undefined
@@ -192,6 +194,7 @@ const MESSAGES = json.list(
     atMs: json.finite,
     headers: json.unchecked(),
     contextHeaders: json.unchecked(),
+    headerNames: json.optional(json.list(json.text)),
     isRequest: json.optional(json.flag),
     error: json.optional(json.text),
   }),

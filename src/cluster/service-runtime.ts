@@ -69,7 +69,7 @@ export interface ServiceRuntime {
   /** Local reachability of peers. */
   readonly reach: Reach
   readonly meter?: CallMeter
-  readonly interceptors?: Pick<Interceptors, 'isOn' | 'contextHeaders'>
+  readonly interceptors?: Pick<Interceptors, 'isOn' | 'storedContext'>
   readonly flow: FlowControl
   /** The option `lendBytes`, for subscribers. */
   readonly lendsBytes?: boolean | undefined

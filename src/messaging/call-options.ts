@@ -6,7 +6,7 @@ import { InvalidOptionError } from '../base/options/invalid-option.js'
 import type { Handled } from '../membership/model/handled.js'
 import { callTimeout, timeoutCheck } from './check-options.js'
 import { about } from './failures.js'
-import { copyHeaders } from './headers.js'
+import { copyHeaders, type StoredContext } from './headers.js'
 import type { RequestOptions, SendOptions, StreamOptions } from './types.js'
 
 export const SEND_NAMES = { lane: true, headers: true } as const
@@ -91,13 +91,13 @@ export function copyOptions<Options extends CallOptions>(
 
 /** Symbols, so that the check of the public option names does not see them. */
 export const IS_ONE_WAY = Symbol('isOneWay')
-export const FIXED_HEADERS = Symbol('fixedHeaders')
+export const STORED_CONTEXT = Symbol('storedContext')
 
 export interface InternalRequestOptions extends RequestOptions {
   /** Set for calls to units. A one-way message must not be shed, because nobody would retry it. */
   readonly [IS_ONE_WAY]?: boolean | undefined
-  /** Those of `headers` that no interceptor can change. */
-  readonly [FIXED_HEADERS]?: SendOptions['headers']
+  /** Set for a stored message whose async context is gone. */
+  readonly [STORED_CONTEXT]?: StoredContext | undefined
 }
 
 /** Copies the options field by field, because adding a property to a spread copy is slow in V8. */
@@ -105,7 +105,7 @@ export function replaceHeaders(
   options:
     | Handled<
         InternalRequestOptions,
-        'lane' | 'timeoutMs' | 'signal' | typeof IS_ONE_WAY | typeof FIXED_HEADERS | 'headers' | 'parent'
+        'lane' | 'timeoutMs' | 'signal' | typeof IS_ONE_WAY | typeof STORED_CONTEXT | 'headers' | 'parent'
       >
     | undefined,
   headers: SendOptions['headers'],

@@ -11,6 +11,14 @@ import { MESSAGING_LIMITS } from './limits.js'
 /** String metadata sent with a message. Names are case-sensitive. */
 export type MessageHeaders = Readonly<Record<string, string>>
 
+/** What the outgoing interceptors have made of a stored message in the async context of its handler. */
+export interface StoredContext {
+  /** The headers that depend on that context. */
+  readonly contextHeaders?: MessageHeaders | undefined
+  /** The names of all headers. Undefined unless the interceptors have accepted the message. */
+  readonly headerNames?: readonly string[] | undefined
+}
+
 /**
  * Received headers have no prototype, so a name such as `constructor` never resolves to an inherited value.
  */

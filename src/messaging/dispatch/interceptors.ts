@@ -17,7 +17,8 @@ import { processWide } from '../../base/platform/process-wide.js'
 import { Deferred } from '../../base/time/deferred.js'
 import { isBytes, isThenable, type Payload } from '../bytes.js'
 import { certificateOf } from '../caller-certificate.js'
-import { checkHeaders, emptyRecord, type MessageHeaders } from '../headers.js'
+import { textOf } from '../failures.js'
+import { checkHeaders, emptyRecord, type MessageHeaders, type StoredContext } from '../headers.js'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { hasCaller, InterceptedContext } from '../message-context.js'
 import type { BorrowedBytes, Handler, MessageContext, Sender, StreamHandler } from '../types.js'
@@ -92,38 +93,50 @@ export class Interceptors {
     return sent.syncOutcome(result, failed) ?? true
   }
 
-  request(call: Call, payload: Payload, ask: (payload: Payload) => Promise<Uint8Array>): unknown {
+  /** `stored` replaces the async context of a stored message, once that is gone. */
+  request(
+    call: Call,
+    payload: Payload,
+    ask: (payload: Payload) => Promise<Uint8Array>,
+    stored?: StoredContext,
+  ): unknown {
     let kept = payload
     const asked = new CallOutcome(() => ask(kept))
-    const result = this.run(call, asked)
+    const result = this.run(call, asked, stored === undefined ? this.list : restoring(this.list, stored))
     if (typeof payload !== 'string' && asked.mayRunLater(result)) kept = new Uint8Array(payload)
     return result
   }
 
   /**
-   * The headers that the interceptors derive from the current async context: those that differ in an empty one, unless
-   * they change with each call, as a nonce or a time does. The interceptors see one-way messages that do not leave.
+   * Finds what the interceptors derive from the current async context, with one-way copies that do not leave. No real
+   * attempt can replace them, because the result must be saved before the first:
+   *
+   * 1. One in this context gives the headers.
+   * 2. If there are any, one in an empty context shows which need no context, such as a token.
+   * 3. If a header has another value there, one more in this context tells a default from a nonce or a time.
    */
-  contextHeaders(
-    subject: Subject,
-    peer: Sender,
-    given?: MessageHeaders,
-  ): NowOrLater<MessageHeaders | undefined> {
-    const pass = () => {
+  storedContext(subject: Subject, peer: Sender, given?: MessageHeaders): NowOrLater<StoredContext> {
+    const pass = (thrown: unknown[] = []) => {
       const call = callOf('out', 'message', subject, peer, given)
       const last = new CallOutcome(async () => {})
       const headers = () => call.headers
-      const ended = whenDone(() => this.run(call, last), headers, headers)
+      const ended = whenDone(() => this.run(call, last, skipping(this.list, thrown)), headers, headers)
       return last.hasRun ? call.headers : ended
     }
-    return andThen(pass(), (own) => {
+    const refusals: unknown[] = []
+    return andThen(pass(refusals), (own) => {
       const all = Object.entries(own).filter(([, text]) => typeof text === 'string')
-      if (all.length === 0) return undefined
-      return andThen(inCleanContext(pass), (usual) => {
+      const headerNames = refusals.length === 0 ? all.map(([name]) => name) : undefined
+      return andThen(all.length === 0 ? own : inCleanContext(pass), (usual) => {
         const different = all.filter(([name, text]) => text !== usual[name])
-        return andThen(different.some(([name]) => name in usual) ? pass() : own, (again) => {
-          const derived = different.filter(([name, text]) => !(name in usual) || text === again[name])
-          return derived.length === 0 ? undefined : Object.fromEntries(derived)
+        return andThen(different.some(([name]) => usual[name] !== undefined) ? pass() : own, (again) => {
+          const derived = different.filter(
+            ([name, text]) => usual[name] === undefined || text === again[name],
+          )
+          return {
+            contextHeaders: derived.length === 0 ? undefined : Object.fromEntries(derived),
+            headerNames,
+          }
         })
       })
     })
@@ -309,6 +322,41 @@ function declaring(list: readonly Interceptor[], declare: (thrown: unknown) => u
         onError,
       ),
   )
+}
+
+/** Passes over each interceptor that throws before its `next()`, and adds the error to `thrown`. */
+function skipping(list: readonly Interceptor[], thrown: unknown[]): Interceptor[] {
+  return list.map((interceptor) => (call, next) => {
+    const inner = new CallOutcome(next)
+    const onError = (error: unknown) => {
+      if (inner.hasRun) throw error
+      thrown.push(error)
+      return next()
+    }
+    return whenDone(
+      () => interceptor(call, () => inner.run()),
+      (value) => value,
+      onError,
+    )
+  })
+}
+
+/**
+ * The chain for an attempt whose async context is gone. An interceptor that throws may only miss that context. So an
+ * accepted message still leaves, unless it would lack one of its headers.
+ */
+function restoring(
+  list: readonly Interceptor[],
+  { contextHeaders, headerNames }: StoredContext,
+): Interceptor[] {
+  const thrown: unknown[] = []
+  const restore: Interceptor = ({ headers }, next) => {
+    Object.assign(headers, contextHeaders)
+    const lacking = thrown.length === 0 ? undefined : headerNames!.find((name) => headers[name] === undefined)
+    if (lacking === undefined) return next()
+    throw new Error(`no interceptor has added the header ${lacking}: ${thrown.map(textOf).join('; ')}`)
+  }
+  return [...(headerNames === undefined ? list : skipping(list, thrown)), restore]
 }
 
 /** Runs one step of the chain and records its latest result or error. */

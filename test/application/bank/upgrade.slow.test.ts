@@ -36,3 +36,22 @@ test.skipIf(!hasCommit(PREVIOUS_RELEASE.commit)).each(seeds(1))(
     })
   },
 )
+
+test.skipIf(!hasCommit(PREVIOUS_RELEASE.commit)).each(seeds(1))(
+  'a singleton and a job start after a rollback that follows a pause of 30 s, with seed %i',
+  async (seed) => {
+    const choices = new Choices(createRandom(seed)).fork()
+    const transfers = new Transfers(choices.fork(), ['chains', 'saves'])
+    const [site, previous] = [new Site(choices.fork(), new Notes(), 4), await usePreviousRelease()]
+    await site.run(3, async () => {
+      for (const release of [previous, undefined]) {
+        for (let bursts = 0; bursts < 5; bursts += 1) await transfers.burst(site)
+        await transfers.answered()
+        await site.test.sleep(30_000)
+        site.release = release
+        await site.roll(async () => {})
+        expect(transfers.audit(await site.books())).toEqual([])
+      }
+    })
+  },
+)

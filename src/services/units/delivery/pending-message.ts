@@ -9,7 +9,7 @@ import { type Linked, LinkedList } from '../../../base/platform/linked-list.js'
 import { bytesOfText, isBytes, type Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import type { RequestDeclined } from '../../../messaging/failures.js'
-import type { MessageHeaders } from '../../../messaging/headers.js'
+import type { MessageHeaders, StoredContext } from '../../../messaging/headers.js'
 import { type Addressee, addressOf, textOfAddressee } from '../unit-names.js'
 import type { HeldLoad } from './buffer-limits.js'
 import type { UnitLocation, UnitMessage } from './message-buffer.js'
@@ -53,8 +53,6 @@ export class PendingMessage implements UnitMessage, Linked<PendingMessage> {
   idempotent!: boolean
   headers: MessageHeaders | undefined
   signal: AbortSignal | undefined
-  /** Those of `headers` that no interceptor can change. */
-  fixedHeaders: MessageHeaders | undefined
   onAbort: (() => void) | undefined
   /** The receiver of the last attempt. */
   sentTo: Uid | undefined
@@ -77,6 +75,8 @@ export class PendingMessage implements UnitMessage, Linked<PendingMessage> {
     readonly resolve: (answer: Uint8Array) => void,
     readonly reject: (error: unknown, maybeHandled: boolean) => void,
     readonly isOneWay: boolean,
+    /** Set for a stored message whose async context is gone. */
+    readonly storedContext?: StoredContext,
   ) {
     this.unit = to.unit
     this.entity = to.entity

@@ -26,24 +26,26 @@ export interface Stamp {
   /** E6: the numbers of the messages that must come first, with commas. */
   readonly after: string
   readonly key: string
+  /** E7: what a parked copy keeps, as JSON. Without it, only the sender can park the message. */
+  readonly parking: string
 }
 
 /** No name has a control character. */
 const [START, SEPARATOR] = ['\x01', '\0']
 
-export function stampText({ kind, isResend, cut, from, number, after, key }: Stamp): string {
-  return START + [kind, isResend ? 1 : '', cut, from, number, after, key].join(SEPARATOR)
+export function stampText({ kind, isResend, cut, from, number, after, key, parking }: Stamp): string {
+  return START + [kind, isResend ? 1 : '', cut, from, number, after, key, parking].join(SEPARATOR)
 }
 
 /** Returns undefined if the name has no stamp. */
 export function splitStamp(name: string): { readonly address: string; readonly stamp: Stamp } | undefined {
   const at = name.indexOf(START)
   if (at < 0) return undefined
-  const [kind, resend, cut, from = '', number = '', after = '', key = ''] = name
+  const [kind, resend, cut, from = '', number = '', after = '', key = '', parking = ''] = name
     .slice(at + 1)
     .split(SEPARATOR)
   const stamp = { kind: kind as Stamp['kind'], isResend: resend === '1', cut: Number(cut) || 0 }
-  return { address: name.slice(0, at), stamp: { ...stamp, from, number, after, key } }
+  return { address: name.slice(0, at), stamp: { ...stamp, from, number, after, key, parking } }
 }
 
 /** The last words of each verdict. They are a wire format. */

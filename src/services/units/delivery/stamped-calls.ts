@@ -6,7 +6,7 @@ import { backoffMs } from '../../../base/time/delays.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { about, type RequestDeclined } from '../../../messaging/failures.js'
-import type { MessageHeaders } from '../../../messaging/headers.js'
+import type { MessageHeaders, StoredContext } from '../../../messaging/headers.js'
 import { textOfAddressee, topicOf } from '../unit-names.js'
 import * as errors from './errors.js'
 import { DELIVERY_LIMITS } from './limits.js'
@@ -33,8 +33,8 @@ export interface StampedCall {
   readonly type: MessageType | undefined
   readonly payload: Payload
   readonly key: string | undefined
-  /** They are among the headers of each attempt, and no interceptor can change them. */
-  readonly fixedHeaders?: MessageHeaders | undefined
+  /** Defined once the async context of its handler is gone. */
+  readonly storedContext?: StoredContext | undefined
   /** Covers all attempts so far. */
   maybeHandled: boolean
 }
@@ -66,8 +66,7 @@ export function attempt(
         options.timeoutMs && Math.max(1, Math.floor(startMs + options.timeoutMs - courier.clock.nowMs()))
       resolve(attempt(courier, call, stamper, { ...options, timeoutMs }, isOneWay))
     }
-    const message = new PendingMessage(call.to, call.type, resolve, onFailed, isOneWay)
-    message.fixedHeaders = call.fixedHeaders
+    const message = new PendingMessage(call.to, call.type, resolve, onFailed, isOneWay, call.storedContext)
     message.stamp = (keepsReceipts) => {
       const isResend = message.maybeHandled || call.maybeHandled
       if (keepsReceipts) return stamper.stamp(isResend)
@@ -142,6 +141,7 @@ export function requestWithKey(
     number: '',
     after: '',
     key,
+    parking: '',
   })
   return untilAnswered(courier, call, { stamp }, options).catch((error) => {
     if (verdictOf(error) !== 'noReceipts') throw error

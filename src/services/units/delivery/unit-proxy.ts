@@ -25,11 +25,11 @@ import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { ClusterState } from '../../../membership/model/model.js'
 import { isBytes, type Payload } from '../../../messaging/bytes.js'
-import { FIXED_HEADERS, type InternalRequestOptions, IS_ONE_WAY } from '../../../messaging/call-options.js'
+import { type InternalRequestOptions, IS_ONE_WAY, STORED_CONTEXT } from '../../../messaging/call-options.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { lossLogger } from '../../../messaging/dead-letter-warnings.js'
 import { about, RequestDeclined } from '../../../messaging/failures.js'
-import { stringifyHeaders } from '../../../messaging/headers.js'
+import { type StoredContext, stringifyHeaders } from '../../../messaging/headers.js'
 import { MESSAGING_LIMITS } from '../../../messaging/limits.js'
 import type { DeadLetter, Sender } from '../../../messaging/messaging.js'
 import { runningTurn, TURNS } from '../../../messaging/turns/running-turn.js'
@@ -223,7 +223,13 @@ export class UnitMessages {
   }
 
   /** Submits a one-way message. It throws synchronous failures, and reports later ones as dead letters. */
-  send(to: Recipient, type: MessageType | undefined, payload: unknown, options?: UnitSendOptions): void {
+  send(
+    to: Recipient,
+    type: MessageType | undefined,
+    payload: unknown,
+    options?: UnitSendOptions,
+    stored?: StoredContext,
+  ): void {
     const bytes = isBytes(payload) || typeof payload === 'string' ? Buffer.byteLength(payload) : 0
     let isAccepted = false
     let refusal: { readonly error: unknown } | undefined
@@ -236,7 +242,7 @@ export class UnitMessages {
       onSettled()
       this.#reportDeadLetter(to, bytes, error, maybeHandled)
     }
-    this.submit(new PendingMessage(to, type, onSettled, onFailed, true), payload, options)
+    this.submit(new PendingMessage(to, type, onSettled, onFailed, true, stored), payload, options)
     if (refusal !== undefined) throw refusal.error
     isAccepted = true
     this.#unsettledSends += 1
@@ -265,15 +271,15 @@ export class UnitMessages {
    * returns to it. The frame names that epoch, so that a later one refuses the message.
    */
   #transmit(message: PendingMessage, uid: Uid, tenure: number | undefined, timeoutMs: number): void {
-    const { attempt, headers, signal, maybeHandled, isOneWay } = message
+    const { attempt, headers, signal, maybeHandled, isOneWay, storedContext } = message
     const stamp = message.stamp?.(keepsReceiptsIn(this.#directory.get(UNIT_PREFIX + message.unit)))
     message.sentTo = uid
     message.maybeHandled = true
     // Speed: `request` checks its options again, unless they name only a timeout.
     const options =
-      signal === undefined && headers === undefined
+      signal === undefined && headers === undefined && storedContext === undefined
         ? { timeoutMs, [IS_ONE_WAY]: isOneWay }
-        : { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay, [FIXED_HEADERS]: message.fixedHeaders }
+        : { timeoutMs, signal, headers, [IS_ONE_WAY]: isOneWay, [STORED_CONTEXT]: storedContext }
     const answered =
       stamp instanceof RequestDeclined
         ? Promise.reject(asReceived(stamp))

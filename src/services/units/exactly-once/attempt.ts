@@ -2,13 +2,13 @@
 import { createHash } from 'node:crypto'
 import type { RequestDeclined } from '../../../messaging/failures.js'
 import { textForPeer } from '../../../messaging/failures.js'
-import type { MessageHeaders } from '../../../messaging/headers.js'
 import { declaredCodeThrown } from '../../../messaging/remote-error.js'
+import * as json from '../../../wire/json.js'
 import { readEntityMessage } from '../delivery/protocol.js'
 import { declined, type Stamp } from '../delivery/stamp.js'
 import type { UnitAnswer } from '../unit.js'
 import { type Addressee, topicOf } from '../unit-names.js'
-import { DIGEST_BYTES, entryId, type Outcome, type Receipt, writeReceipt } from './entries.js'
+import { DIGEST_BYTES, entryId, type Outcome, PARKING, type Receipt, writeReceipt } from './entries.js'
 import { ONCE_LIMITS } from './limits.js'
 import type { MessageTable } from './message-table.js'
 import { Outgoing } from './outbox.js'
@@ -32,7 +32,6 @@ export class Attempt {
     private readonly table: MessageTable,
     readonly stamp: Stamp,
     readonly bytes: Uint8Array,
-    private readonly headers: MessageHeaders,
   ) {
     const { id, message } = table.isShard ? readEntityMessage(bytes) : { id: undefined, message: bytes }
     const { from, number, key } = stamp
@@ -109,21 +108,16 @@ export class Attempt {
     return after === '' || after.split(',').every((number) => this.table.inbox.has(from, number))
   }
 
-  /** E7: the recipient sends the message to itself. If its outbox is full, the message stays with its sender. */
+  /** E7: the recipient sends the message to itself. If it cannot, the message stays with its sender. */
   #park(error: string): void {
     const { outbox, exchange } = this.table
-    const { entity: sender, headers, stamp } = this
-    const head = {
-      ...this.#to,
-      sender,
-      headers,
-      key: stamp.key || undefined,
-      atMs: exchange.date.nowMs(),
-      error,
-    }
+    const kept = json.decode(PARKING, this.stamp.parking)
+    if (kept === undefined) return
+    const own = { sender: this.entity, key: this.stamp.key || undefined, atMs: exchange.date.nowMs(), error }
+    // It has arrived, so the interceptors of its sender have accepted it.
+    const head = { ...kept, headerNames: kept.headerNames ?? [], ...this.#to, ...own }
     const parked = new Outgoing(head, exchange.post.recipient(head), undefined, this.#message)
     if (outbox.refusalOf(parked) !== undefined) return
-    outbox.keepContextHeaders(parked)
     outbox.store(parked)
     this.#parked = parked
     this.#putReceipt(writeReceipt('parked'))

@@ -2,7 +2,7 @@
  * The entries that skein keeps in the table of a unit, beside its entities (E1). See "Messages and keys" in
  * docs/internals/saved-changes.md. A singleton or job counts as one entity, whose id is its name.
  */
-import type { MessageHeaders } from '../../../messaging/headers.js'
+import type { MessageHeaders, StoredContext } from '../../../messaging/headers.js'
 import * as json from '../../../wire/json.js'
 import { bufferOf, type Entry, OWN_ID_START } from '../../snapshots/format/entity-table.js'
 
@@ -29,30 +29,37 @@ export function messageNumber(epoch: number, count: number): string {
   return epoch.toString(36).padStart(10, '0') + count.toString(36).padStart(9, '0')
 }
 
-export interface OutgoingHead {
+/** What a recipient keeps of its sender's entry when it parks a message. The headers that arrive may have tokens. */
+export interface Parking extends StoredContext {
+  readonly headers?: MessageHeaders | undefined
+  readonly isRequest?: boolean | undefined
+}
+
+export interface OutgoingHead extends Parking {
   /** The entity that has sent or parked it. */
   readonly sender: string
   readonly unit: string
   readonly entity?: string | undefined
-  readonly headers?: MessageHeaders | undefined
-  /** What outgoing interceptors have derived from the async context of its handler. */
-  readonly contextHeaders?: MessageHeaders | undefined
   readonly key?: string | undefined
-  readonly isRequest?: boolean | undefined
   /** When it was stored, in Unix milliseconds. */
   readonly atMs: number
   /** Defined if it is parked: the first error of its handler. */
   readonly error?: string | undefined
 }
 
+const PARKING_FIELDS = {
+  headers: json.optional(json.unchecked<MessageHeaders>()),
+  contextHeaders: json.optional(json.unchecked<MessageHeaders>()),
+  headerNames: json.optional(json.list(json.text)),
+  isRequest: json.optional(json.flag),
+}
+export const PARKING = json.object<Parking>(PARKING_FIELDS)
 const HEAD = json.object<OutgoingHead>({
+  ...PARKING_FIELDS,
   sender: json.text,
   unit: json.text,
   entity: json.optional(json.text),
-  headers: json.optional(json.unchecked<MessageHeaders>()),
-  contextHeaders: json.optional(json.unchecked<MessageHeaders>()),
   key: json.optional(json.text),
-  isRequest: json.optional(json.flag),
   atMs: json.finite,
   error: json.optional(json.text),
 })

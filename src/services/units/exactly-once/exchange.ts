@@ -1,6 +1,6 @@
 /** What the message tables of one node share, and the commands that they send to those of other units. */
 import type { Uid } from '../../../base/address.js'
-import { isSkeinError } from '../../../base/errors.js'
+import { isSkeinError, SkeinError } from '../../../base/errors.js'
 import { inCleanContext } from '../../../base/platform/async-context.js'
 import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import type { ShellClock } from '../../../base/time/clock.js'
@@ -9,7 +9,8 @@ import { internal } from '../../../cluster/events/hub.js'
 import type { ServiceRuntime } from '../../../cluster/service-runtime.js'
 import { memberByUid } from '../../../membership/model/member-index.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
-import type { MessageHeaders } from '../../../messaging/headers.js'
+import { lossLogger } from '../../../messaging/dead-letter-warnings.js'
+import type { StoredContext } from '../../../messaging/headers.js'
 import { outsideTurns } from '../../../messaging/turns/running-turn.js'
 import * as json from '../../../wire/json.js'
 import type { WorkPermit } from '../../coordination/permit.js'
@@ -23,7 +24,7 @@ import type { FaultTracker } from '../operator/fault-tracker.js'
 import * as stored from '../operator/stored-messages.js'
 import type { UnitDate } from '../sharding/alarms.js'
 import { PROBE, type Probe } from '../turns/cycles.js'
-import { type Addressee, pathOf } from '../unit-names.js'
+import { type Addressee, pathOf, textOfAddressee } from '../unit-names.js'
 import { Cuts } from './cuts.js'
 import { FLOOR, type Floor, OUTCOMES, type Outcome } from './entries.js'
 import { ONCE_LIMITS } from './limits.js'
@@ -138,7 +139,7 @@ export class Exchange {
     return keepsReceiptsIn(this.parts.directory.get(UNIT_PREFIX + unit)) !== false
   }
 
-  contextHeadersOf({ to, type, head }: Outgoing): NowOrLater<MessageHeaders | undefined> {
+  storedContextOf({ to, type, head }: Outgoing): NowOrLater<StoredContext> | undefined {
     const { interceptors, cluster } = this.parts.runtime
     if (!interceptors?.isOn) return undefined
     const owner = ownerOf(this.parts.directory.get(UNIT_PREFIX + to.unit))
@@ -148,7 +149,7 @@ export class Exchange {
       unit: unitLabel(to.unit),
       ...(to.entity && { entity: to.entity }),
     }
-    return outsideTurns(() => interceptors.contextHeaders(subject, { uid, nodeId, address }, head.headers))
+    return outsideTurns(() => interceptors.storedContext(subject, { uid, nodeId, address }, head.headers))
   }
 
   noteHandler({ unit }: Addressee, type: MessageType | undefined, isReadOnly: boolean): void {
@@ -187,6 +188,15 @@ export class Exchange {
     const error = new Error(`${path} backs off: ${why}`)
     this.faults.failed('crash', unit, entity, why)
     if (!isKnown) this.parts.runtime.publish({ type: 'unitFailed', unit: path, error })
+  }
+
+  /** E8: the changes that its handler had made before the request are saved, and nobody compensates them. */
+  reportRefusal({ head, to, bytes, error }: Outgoing): void {
+    const sender = head.error === undefined ? ` from ${JSON.stringify(head.sender)}` : ''
+    const text = `a request${sender} to ${textOfAddressee(to)} was refused when its handler no longer waited. The changes before it remain; check the state`
+    const err = Object.assign(new SkeinError('ERR_SKEIN_INVALID_MESSAGE', error!), { maybeHandled: true })
+    this.post.reportLoss(to, bytes, err)
+    lossLogger(this.parts.runtime.logger, unitLabel(to.unit)).warn({ unit: pathOf(to), err }, text)
   }
 
   async #execute(unit: string, command: Command): Promise<Omit<Reply, 'cut'> | undefined> {

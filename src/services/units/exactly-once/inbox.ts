@@ -7,7 +7,6 @@ import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import { waitAtMost } from '../../../base/time/delays.js'
 import { DeliveryFailure, HandlerFailure } from '../../../cluster/events/handler-failure.js'
 import type { Payload } from '../../../messaging/bytes.js'
-import type { MessageHeaders } from '../../../messaging/headers.js'
 import * as json from '../../../wire/json.js'
 import type { Entry } from '../../snapshots/format/entity-table.js'
 import { declined, type Stamp } from '../delivery/stamp.js'
@@ -61,10 +60,10 @@ export class Inbox {
   }
 
   /** Borrows `bytes`. `run` passes the message to its handler. */
-  async receive(stamp: Stamp, bytes: Uint8Array, headers: MessageHeaders, run: Run): Promise<Answer> {
+  async receive(stamp: Stamp, bytes: Uint8Array, run: Run): Promise<Answer> {
     const { cuts } = this.table.exchange
     cuts.advance(stamp.cut)
-    const attempt = new Attempt(this.table, stamp, new Uint8Array(bytes), headers)
+    const attempt = new Attempt(this.table, stamp, new Uint8Array(bytes))
     if (stamp.kind === 'ask') return run(attempt)
     const ids = [attempt.receiptId, attempt.keyId].filter((id) => id !== undefined)
     for (let earlier = this.#earlier(ids); earlier !== undefined; earlier = this.#earlier(ids))

@@ -10,7 +10,7 @@ import { backoffMs } from '../../../base/time/delays.js'
 import type { Payload } from '../../../messaging/bytes.js'
 import type { MessageType } from '../../../messaging/codecs/message-type.js'
 import { about, textOf } from '../../../messaging/failures.js'
-import type { MessageHeaders } from '../../../messaging/headers.js'
+import type { MessageHeaders, StoredContext } from '../../../messaging/headers.js'
 import * as json from '../../../wire/json.js'
 import type { Entry } from '../../snapshots/format/entity-table.js'
 import { exceededLimit, type HeldLoad } from '../delivery/buffer-limits.js'
@@ -38,6 +38,7 @@ import {
   namesIn,
   type Outcome,
   type OutgoingHead,
+  PARKING,
   readOutgoing,
   writeOutgoing,
 } from './entries.js'
@@ -65,8 +66,12 @@ export class Outgoing implements StampedCall, Linked<Outgoing> {
   channel: Channel | undefined
   previous: Outgoing | undefined
   next: Outgoing | undefined
+  /** The last message before it in its channel that is no request. */
+  lastSend: Outgoing | undefined
   /** The async context of its handler, so that interceptors see the trace. */
   context: SavedContext | undefined
+  /** True while an interceptor awaits, and `head` lacks what they derive from that context. */
+  isHeadPending = false
   readonly key: string | undefined
   readonly bytes: number
 
@@ -83,14 +88,13 @@ export class Outgoing implements StampedCall, Linked<Outgoing> {
     this.bytes = Buffer.byteLength(payload)
   }
 
-  /** What stands in for the async context, once that is gone. */
-  get fixedHeaders(): MessageHeaders | undefined {
-    return this.context === undefined ? this.head.contextHeaders : undefined
+  get storedContext(): StoredContext | undefined {
+    return this.context === undefined ? this.head : undefined
   }
 
   get headers(): MessageHeaders | undefined {
-    const { head, fixedHeaders } = this
-    return fixedHeaders === undefined ? head.headers : { ...head.headers, ...fixedHeaders }
+    const derived = this.storedContext?.contextHeaders
+    return derived === undefined ? this.head.headers : { ...this.head.headers, ...derived }
   }
 }
 
@@ -147,9 +151,8 @@ export class Outbox {
   refusalOf({ to, bytes }: Outgoing): SkeinError | undefined {
     const full = exceededLimit(this.#loads.get(pathOf(to)) ?? NO_LOAD, this.#total, bytes, true)
     if (full !== undefined) return bufferFull(to, full)
-    const bytesMax = this.table.exchange.messageBytesMax - ONCE_LIMITS.envelopeBytes
-    if (bytes <= bytesMax) return undefined
-    const text = `a message to ${textOfAddressee(to)} has ${bytes} bytes, but messageBytesMax allows ${bytesMax}; it was not sent`
+    if (bytes <= this.#bytesMax) return undefined
+    const text = `a message to ${textOfAddressee(to)} has ${bytes} bytes, but messageBytesMax allows ${this.#bytesMax}; it was not sent`
     return new SkeinError('ERR_SKEIN_FRAME_TOO_LARGE', text)
   }
 
@@ -168,12 +171,17 @@ export class Outbox {
     this.table.put(entryId('outgoing', number), entry, head.sender)
   }
 
-  /** Call it in the async context of the message's handler. If an interceptor awaits, its headers join a later write. */
+  /** Call it in the async context of the message's handler. If an interceptor awaits, its headers may need another write. */
   keepContextHeaders(message: Outgoing): void {
-    void andThen(this.table.exchange.contextHeadersOf(message), (contextHeaders) => {
-      if (contextHeaders === undefined) return
-      message.head = { ...message.head, contextHeaders }
-      if (message.number !== '' && !this.table.hasEnded) this.#write(message)
+    const found = this.table.exchange.storedContextOf(message)
+    if (found === undefined) return
+    message.isHeadPending = true
+    void andThen(found, (stored) => {
+      message.head = { ...message.head, ...stored }
+      message.isHeadPending = false
+      if (message.number === '' || this.table.hasEnded) return
+      this.#write(message)
+      void this.table.untilSaved()
     })
   }
 
@@ -198,6 +206,8 @@ export class Outbox {
     if (channel === undefined) return
     message.channel = undefined
     if (channel.cursor === message) channel.cursor = message.next
+    for (let { next } = message; next?.lastSend === message; next = next.next)
+      next.lastSend = message.lastSend
     channel.delete(message)
     if (channel.first !== undefined) return this.#pump(channel)
     channel.pause?.cancel()
@@ -317,6 +327,7 @@ export class Outbox {
     const channel = this.#channels.get(name) ?? new Channel(name)
     this.#channels.set(name, channel)
     channel.add(message)
+    message.lastSend = message.previous?.head.isRequest ? message.previous.lastSend : message.previous
     channel.cursor ??= message
     message.channel = channel
     if (message.isParked) this.#report(message)
@@ -378,11 +389,7 @@ export class Outbox {
     if (this.table.exchange.date.nowMs() >= message.head.atMs + OPERATOR_LIMITS.pendingMs)
       this.#report(message)
     const outcome = isAnswer(error) ? await this.#outcomeOf(message, false) : undefined
-    if (outcome === 'refused' && message.head.isRequest) {
-      const why = `a request was refused after its sender had stopped waiting: ${message.error}`
-      const refusal = Object.assign(new SkeinError('ERR_SKEIN_INVALID_MESSAGE', why), { maybeHandled: true })
-      this.table.exchange.post.reportLoss(message.to, message.bytes, refusal)
-    }
+    if (outcome === 'refused' && message.head.isRequest) this.table.exchange.reportRefusal(message)
     if (outcome !== undefined && outcome !== 'none' && outcome !== 'failed') return this.#finish(message)
     // The recipient could not park it, for example because an interceptor has thrown.
     if (outcome !== undefined && !message.isParked && message.number !== '') {
@@ -401,7 +408,7 @@ export class Outbox {
 
   /** E16: the message leaves the table before it is sent, so that no later owner sends it again. */
   async #handOver(message: Outgoing, limits?: RequestLimits): Promise<Uint8Array> {
-    const { to, type, payload, headers, key } = message
+    const { to, type, payload, headers, key, storedContext } = message
     const { post } = this.table.exchange
     message.stage = 'plain'
     this.remove(message)
@@ -414,7 +421,7 @@ export class Outbox {
     }
     if (limits !== undefined) return post.request(to, type, payload, { ...limits, idempotencyKey: key })
     try {
-      post.send(to, type, payload, { headers })
+      post.send(to, type, payload, { headers }, storedContext)
     } catch (error) {
       post.reportLoss(to, message.bytes, error)
     }
@@ -430,23 +437,27 @@ export class Outbox {
   #stamperOf(kind: Stamp['kind'], message?: Outgoing): Stamper {
     const { table } = this
     const { cuts, permit } = table.exchange
-    return {
-      takeCut: (cut) => cuts.advance(cut),
-      stamp(isResend) {
-        if (message !== undefined && (table.hasEnded || message.number === '' || !permit.isValid))
-          return declined('later', 'its sender is not running')
-        const [number, after] = [message?.number ?? '', message ? predecessorsOf(message) : '']
-        return {
-          kind,
-          isResend,
-          cut: cuts.number,
-          from: table.unit.name,
-          number,
-          after,
-          key: message?.key ?? '',
-        }
-      },
+    const stamp = (isResend: boolean) => {
+      if (message !== undefined && (table.hasEnded || message.number === '' || !permit.isValid))
+        return declined('later', 'its sender is not running')
+      const { number = '', key = '' } = message ?? {}
+      const [after, parking] = [
+        message ? predecessorsOf(message) : '',
+        kind === 'sent' ? this.#parkingOf(message!) : '',
+      ]
+      return { kind, isResend, cut: cuts.number, from: table.unit.name, number, after, key, parking }
     }
+    return { stamp, takeCut: (cut) => cuts.advance(cut) }
+  }
+
+  /** Empty if it is not known yet, or does not fit the message. */
+  #parkingOf({ head, bytes, isHeadPending }: Outgoing): string {
+    const text = JSON.stringify(PARKING.write(head))
+    return isHeadPending || bytes + Buffer.byteLength(text) > this.#bytesMax ? '' : text
+  }
+
+  get #bytesMax(): number {
+    return this.table.exchange.messageBytesMax - ONCE_LIMITS.envelopeBytes
   }
 }
 
@@ -459,12 +470,8 @@ function unanswered({ to, type }: Outgoing, error: unknown): unknown {
 }
 
 /** E6. A request can fail without its predecessor, so the last send is named too. */
-function predecessorsOf({ previous }: Outgoing): string {
-  let send = previous
-  while (send?.head.isRequest === true) send = send.previous
-  return send === previous || send === undefined
-    ? (previous?.number ?? '')
-    : `${send.number},${previous!.number}`
+function predecessorsOf({ previous, lastSend = previous }: Outgoing): string {
+  return lastSend === previous ? (previous?.number ?? '') : `${lastSend!.number},${previous!.number}`
 }
 
 /** Whether a handler or an interceptor has judged the attempt. */

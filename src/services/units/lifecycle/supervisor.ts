@@ -220,7 +220,7 @@ export class UnitSupervisor {
   ): Promise<Payload | undefined> {
     const { table } = this.admit(borrowed).turns
     if (table?.keepsReceipts !== true) throw new RequestDeclined()
-    return table.inbox.receive(stamp, borrowed, headers, (attempt) => {
+    return table.inbox.receive(stamp, borrowed, (attempt) => {
       if (table !== this.turns?.table) throw new RequestDeclined()
       return this.handle(attempt.bytes, refuseLate, headers, mayUseInPlace, attempt)
     })

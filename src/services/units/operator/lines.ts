@@ -7,7 +7,7 @@ import * as json from '../../../wire/json.js'
 import { type Sliced, visitAll } from '../../snapshots/changes/slices.js'
 import { type Entry, isOwn } from '../../snapshots/format/entity-table.js'
 import { SNAPSHOT_LIMITS } from '../../snapshots/limits.js'
-import { SHARD_SIGN } from '../allocation/offer.js'
+import { unitLabel } from '../delivery/call-labels.js'
 import { namesIn, readOutgoing } from '../exactly-once/entries.js'
 import {
   convertAt,
@@ -63,12 +63,12 @@ export function lineOf(
 }
 
 function messageOf(name: string, unit: string, { head, bytes, number }: NumberedMessage): StoredMessage {
-  const { entity, headers, contextHeaders, isRequest, atMs, error } = head
-  const to = entity === undefined ? head.unit : head.unit.slice(0, head.unit.lastIndexOf(SHARD_SIGN))
-  const key = head.key ?? createHash('sha256').update(`${unit} ${number} ${atMs}`).digest('base64url')
-  const all = { name: to === name ? undefined : to, id: entity, headers, contextHeaders, isRequest, error }
+  const { sender, unit: toUnit, entity, key: ownKey, ...rest } = head
+  const to = entity === undefined ? toUnit : unitLabel(toUnit)
+  const key = ownKey ?? createHash('sha256').update(`${unit} ${number} ${head.atMs}`).digest('base64url')
+  const all = { name: to === name ? undefined : to, id: entity, ...rest }
   const given = Object.entries(all).filter(([, value]) => value !== undefined)
-  return { ...Object.fromEntries(given), base64: base64Of(bytes), key, atMs }
+  return { ...Object.fromEntries(given), base64: base64Of(bytes), key, atMs: head.atMs }
 }
 
 function entityOf(id: string, record: Uint8Array): StoredEntity {

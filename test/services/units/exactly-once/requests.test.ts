@@ -3,7 +3,7 @@ import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
 import { expect, it } from 'vitest'
 import { diskOf } from '../../../../src/node/test-cluster/test-process.js'
-import { add, fail, type Handler, never, note, wallets } from './wallets.js'
+import { add, fail, type Handler, never, note, refuse, wallets } from './wallets.js'
 
 type All = Awaited<ReturnType<typeof wallets>>
 
@@ -89,6 +89,31 @@ it.each(
   await all.test.advance(30_000)
   expect(await all.cents(from, 'ben', 'bank')).toEqual(expected)
   expect(await all.storedKinds()).not.toMatch(/[or]/)
+})
+
+it.each([
+  ['at once', 'from "anna" to', 0],
+  ['after it was parked', 'to', 2],
+])('is reported if it is refused %s, and an overlapping one has saved its debit', async (_, words, bugs) => {
+  const all = await wallets()
+  let runs = 0
+  const closed: Handler = () => (runs++ < bugs ? fail() : refuse())
+  const both: Handler = (wallet) => Promise.all([pay(all, wallet, 'ben', closed), pay(all, wallet, 'bank')])
+  await expect(all.call('anna', both)).rejects.toThrow()
+  await all.test.advance(30_000)
+  expect([await all.cents('anna', 'ben', 'bank'), all.deadLetters]).toEqual([[80, 100, 110], ['refused']])
+  expect(all.warnings).toContainEqual(expect.stringMatching(`^a request ${words} .*ben.* refused .*CLOSED`))
+})
+
+it('conserves money if each overlapping branch compensates its own refusal', async () => {
+  const all = await wallets()
+  await all.call('anna', async (wallet) => {
+    const payOrRefund = (to: string, handler?: Handler) =>
+      pay(all, wallet, to, handler).catch(() => add(10)(wallet))
+    await Promise.all([payOrRefund('ben', refuse), payOrRefund('bank')])
+  })
+  await all.test.advance(30_000)
+  expect([await all.cents('anna', 'ben', 'bank'), all.deadLetters]).toEqual([[90, 100, 110], []])
 })
 
 it.each([true, false])(

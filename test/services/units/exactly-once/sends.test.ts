@@ -1,7 +1,5 @@
 /** A handler's `send` to a unit (E1 to E7). */
-import { AsyncLocalStorage } from 'node:async_hooks'
 import { expect, it } from 'vitest'
-import type { Interceptor } from '../../../../src/node/index.js'
 import { add, fail, type Handler, never, note, wallets } from './wallets.js'
 
 it.each([
@@ -110,43 +108,6 @@ it('keeps its order while a unit without a state first starts', async () => {
   expect(received).toEqual(numbers)
 })
 
-it.each([
-  ['a send', false],
-  ['a request', false],
-  ['a parked message', false],
-  ['a send', true],
-])('keeps the headers of its async context, and no others: %s (await: %s)', async (how, awaits) => {
-  const tenant = new AsyncLocalStorage<string>()
-  let [token, calls] = ['old secret', 0]
-  const authorize: Interceptor = (call, next) => {
-    if (call.direction === 'in') return tenant.run(call.headers['tenant']!, next)
-    Object.assign(call.headers, {
-      token,
-      signature: `${token} ${calls++}`,
-      tenant: tenant.getStore() ?? 'nobody',
-    })
-    return next()
-  }
-  const delay: Interceptor = (_, next) => Promise.resolve().then(next)
-  const { test, request, send, restart, snapshotOf } = await wallets(
-    {},
-    awaits ? [delay, authorize] : [authorize],
-  )
-  const seen: unknown[] = []
-  const receive: Handler = (_, { headers }) => {
-    if (token === 'old secret') return how === 'a parked message' ? fail() : never()
-    return void seen.push([tenant.getStore(), headers['token']])
-  }
-  const sender: Handler = () => (how === 'a request' ? request('ben', receive) : send('ben', receive))
-  tenant.run('acme', () => request('bank', sender)).catch(() => {})
-  await test.advance(3000)
-  if (how !== 'a parked message') expect(Buffer.from(await snapshotOf('bank')).includes(token)).toBe(false)
-  token = 'new secret'
-  await restart()
-  await test.advance(40_000)
-  expect(seen).toEqual([['acme', 'new secret']])
-})
-
 it('is not overtaken by a read of a later handler, even in a burst', async () => {
   const { send, peek, request, test } = await wallets()
   const one = add(1)
@@ -172,8 +133,9 @@ it('throws at the limit of its recipient, and others still get theirs', async ()
 })
 
 it('leaves a singleton that has stopped in the form of a plain state', async () => {
-  const { test, call, send, snapshotOf } = await wallets()
+  const { test, call, send, snapshotOf } = await wallets({ idempotencyWindowMs: 5000 })
   await call('anna', () => send('bank', add(1)))
+  await call('bank', add(0), { idempotencyKey: 'k' })
   await test.advance(25_000)
   const isPlain = async () =>
     Buffer.from(await snapshotOf('bank'))

@@ -20,7 +20,7 @@ export interface Wallet {
 }
 export type Handler = (wallet: Wallet, context: UnitContext) => unknown
 
-const write = message<number, unknown>('write')
+const write = message<number, unknown, { CLOSED: undefined }>('write', { errors: { CLOSED: true } })
 const peek = message<number, unknown>('peek')
 const read = message<void, Wallet>('read')
 
@@ -52,7 +52,9 @@ export async function wallets(
     })
     groups.set(node, (id) => (['bank', 'vault', 'clerk'].includes(id) ? node.unit(id) : entities.entity(id)))
   }
-  const logger = { debug() {}, info() {}, warn() {}, error() {} }
+  const warnings: string[] = []
+  const warn = ({ err }: { err?: unknown }, text: string) => void warnings.push(`${text} (${err})`)
+  const logger = { debug() {}, info() {}, warn, error() {} }
   const test = await testCluster({ nodes: 1, logger, setup })
   onTestFinished(() => test.close())
   const unit = (id: string) => groups.get(test.running[0]!)!(id)
@@ -65,6 +67,7 @@ export async function wallets(
   return {
     test,
     deadLetters,
+    warnings,
     request,
     snapshotOf,
     peek: (id: string, handler: Handler) => unit(id).request(peek, indexOf(handler)),
@@ -98,6 +101,10 @@ export const note =
 
 export function fail(): never {
   throw new Error('the bug')
+}
+
+export function refuse(): never {
+  throw write.error('CLOSED', undefined)
 }
 
 export const never = () => new Promise<never>(() => {})
