@@ -94,7 +94,9 @@ async function bundle(dist, inputs) {
         { name: 'node-version', test: VERSION_CHECK },
         { name: 'common', test: (id) => transport.has(id) && base.has(id) },
         { name: 'transport', test: (id) => transport.has(id) },
-        { name: 'net', test: (id) => id === netTransport || (net.has(id) && !base.has(id)) },
+        // A group also takes what its modules import, so without this one `base` would import `net`.
+        { name: 'net-and-base', test: (id) => net.has(id) && base.has(id) },
+        { name: 'net', test: (id) => id === netTransport || net.has(id) },
         { name: 'base', test: (id) => core.has(id) && base.has(id) },
         { name: 'core', test: (id) => core.has(id) },
       ],
@@ -161,11 +163,11 @@ function collectImports(isRoot, found) {
 }
 
 /**
- * An `import` of a built-in module runs all its lazy getters, which load WebCrypto, the root certificates and
- * more. For these modules, that took a sixth of the time of `import 'skein/transport'`. The replacement needs
- * a supported Node.js, so the version check must run first.
+ * An `import` of a built-in module passes through the module loader, and runs all its lazy getters, which load
+ * WebCrypto, file streams and more. That took a fifth of the time of `import 'skein/transport'`. The replacement
+ * needs a supported Node.js, so the version check must run first.
  */
-const SLOW_IMPORT = /^import (\{[^}]*\}) from ("node:(?:crypto|tls|util|v8)");$/gm
+const SLOW_IMPORT = /^import (\{[^}]*\}) from ("node:[^"]+");$/gm
 const withoutSlowImports = (code, versionCheck) =>
   `import "./${basename(versionCheck.fileName)}";\n` +
   code.replace(

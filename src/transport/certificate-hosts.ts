@@ -1,6 +1,6 @@
 /** Checks whether a certificate is valid for a host. */
 import type { X509Certificate } from 'node:crypto'
-import { isIP } from 'node:net'
+import { isIP } from '../base/platform/ip.js'
 
 /** Matches an IP address against the certificate's IP entries, and a name against its DNS entries. */
 export function isForHost(certificate: X509Certificate, host: string): boolean {

@@ -1,10 +1,10 @@
 /** Keeps a listener that admits anyone on loopback, unless the program states that its network is trusted. */
 import { lookup } from 'node:dns/promises'
-import { isIP } from 'node:net'
 import { errorText } from '../base/errors.js'
 import { isLoopback } from '../base/options/checks.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { warnOfSetting } from '../base/options/setting-warning.js'
+import { isIP } from '../base/platform/ip.js'
 import { cannotListen } from '../transport/cannot-listen.js'
 import type { TransportOptions } from '../transport/transport.js'
 

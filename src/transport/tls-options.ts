@@ -3,11 +3,15 @@
  * and the management server use it, so they accept the same input and give the same errors.
  */
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
-import { createSecureContext, type SecureContextOptions } from 'node:tls'
+import type { SecureContextOptions } from 'node:tls'
 import { BadTlsOption, reasonOf } from './bad-tls-option.js'
 import { isDer, pemBlocks, toPem } from './pem.js'
 import { type Pkcs12, readPkcs12 } from './pkcs12.js'
 import type { CertificateOptions, TlsOptions } from './transport.js'
+
+/** Loads `node:tls` only in a process that uses it. */
+const createSecureContext = (options: SecureContextOptions) =>
+  process.getBuiltinModule('node:tls').createSecureContext(options)
 
 export const TLS_FIELDS = ['cert', 'key', 'ca', 'pfx', 'passphrase', 'crl'] as const
 

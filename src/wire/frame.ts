@@ -8,8 +8,8 @@
 import { ByteBuffer } from 'flatbuffers'
 import type { Uid } from '../base/address.js'
 import { crc32c } from './crc32c.js'
+import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES, FRAME_OVERHEAD_BYTES, viewOf } from './frame-layout.js'
 import { FrameFlag } from './generated/frame-flag.js'
-import { FrameHeader } from './generated/frame-header.js'
 import { FrameKind } from './generated/frame-kind.js'
 import { Goodbye } from './generated/goodbye.js'
 import { GoodbyeReason } from './generated/goodbye-reason.js'
@@ -24,11 +24,6 @@ import { pooled } from './pool.js'
 import { uidText } from './uid-text.js'
 
 export { FrameFlag, FrameKind, GoodbyeReason, Lane, QuarantineReason, RefusalReason }
-
-export const FRAME_LENGTH_BYTES = 4
-export const FRAME_HEADER_BYTES = FrameHeader.sizeOf()
-/** Bytes of a frame that are not its body. */
-export const FRAME_OVERHEAD_BYTES = FRAME_LENGTH_BYTES + FRAME_HEADER_BYTES
 
 const EMPTY = new Uint8Array(0)
 const U32_MAX = 0xffff_ffff
@@ -216,10 +211,6 @@ export function uidToBits(uid: Uid): bigint {
 
 export function bitsToUid(bits: bigint): Uid {
   return uidText(Number(bits >> 32n), Number(bits & 0xffff_ffffn))
-}
-
-export function viewOf(bytes: Uint8Array): DataView {
-  return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength)
 }
 
 /** Reads a little-endian u32 without the cost of allocating a `DataView`. */

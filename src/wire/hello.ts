@@ -4,7 +4,8 @@
  */
 import { ByteBuffer } from 'flatbuffers'
 import { type Address, isUid, type Uid } from '../base/address.js'
-import { bitsToUid, encodeFrame, type FrameKind, Lane, uidToBits, viewOf } from './frame.js'
+import { bitsToUid, encodeFrame, type FrameKind, Lane, uidToBits } from './frame.js'
+import { viewOf } from './frame-layout.js'
 import { Hello as HelloStruct } from './generated/hello.js'
 import { HelloFeature } from './generated/hello-feature.js'
 import { HelloFlag } from './generated/hello-flag.js'

@@ -16,7 +16,6 @@ import {
   encodeQuarantined,
   encodeRefusal,
   encodeWatch,
-  FRAME_OVERHEAD_BYTES,
   FrameFlag,
   FrameKind,
   frameCrcMatches,
@@ -26,6 +25,7 @@ import {
   QuarantineReason,
   RefusalReason,
 } from '../../src/wire/frame.js'
+import { FRAME_OVERHEAD_BYTES } from '../../src/wire/frame-layout.js'
 import { FrameHeader } from '../../src/wire/generated/frame-header.js'
 import { Goodbye } from '../../src/wire/generated/goodbye.js'
 import { Heartbeat } from '../../src/wire/generated/heartbeat.js'

@@ -3,8 +3,8 @@
  * expected.
  */
 
-import { isIP } from 'node:net'
 import { type Address, addressKey, HOST_BYTES_MAX, normalHost, parseAddress } from '../address.js'
+import { isIP } from '../platform/ip.js'
 import { DefaultLogger } from './default-logger.js'
 import { InvalidOptionError, refuseUnknownKeys } from './invalid-option.js'
 import { BoundaryLogger } from './log-boundary.js'

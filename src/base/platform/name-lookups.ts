@@ -3,7 +3,8 @@
  * for the whole process, and cannot cancel one. So skein runs only one, and a silent name server leaves the other
  * slot to the application. The addon has its own threads (`native/io/lookup_threads.h`).
  */
-import dns, { type LookupAddress, type LookupOptions } from 'node:dns'
+// Not loaded on demand: without a free descriptor, `node:dns` would lose the process's name servers for good.
+import { promises as dns, type LookupAddress, type LookupOptions } from 'node:dns'
 import type { LookupFunction } from 'node:net'
 import { processWide } from './process-wide.js'
 
@@ -125,7 +126,7 @@ export class LookupQueue {
 export const nameLookups = processWide(
   'nameLookups',
   new LookupQueue({
-    find: (host, options) => dns.promises.lookup(host, { ...options, all: true }),
+    find: (host, options) => dns.lookup(host, { ...options, all: true }),
     nowMs: () => performance.now(),
     later: (task) => setTimeout(task, 2).unref(),
   }),

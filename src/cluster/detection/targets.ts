@@ -19,7 +19,7 @@ import {
 } from '../../transport/detectors/quality/configurator.js'
 import type { VerdictPolicy } from '../../transport/detectors/quality/verdict.js'
 import type { HeartbeatOptions } from '../../transport/transport.js'
-import { FRAME_OVERHEAD_BYTES } from '../../wire/frame.js'
+import { FRAME_OVERHEAD_BYTES } from '../../wire/frame-layout.js'
 import { Heartbeat } from '../../wire/generated/heartbeat.js'
 import { DetectionInfeasibleError } from './infeasible.js'
 

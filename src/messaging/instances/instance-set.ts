@@ -1,9 +1,10 @@
 /** The instances behind one value of `targets`, presented to routers as the members of a cluster. */
-import { isIP } from 'node:net'
+
 import { type Address, addressKey, compareAddress, formatAddress, type Uid } from '../../base/address.js'
 import { isSkeinError, SkeinError } from '../../base/errors.js'
 import type { Logger } from '../../base/options/types.js'
 import { inCleanContext } from '../../base/platform/async-context.js'
+import { isIP } from '../../base/platform/ip.js'
 import { Deadline } from '../../base/time/deadlines.js'
 import { backoffMs } from '../../base/time/delays.js'
 import { readContactPoint } from '../../discovery/contact-points.js'

@@ -6,9 +6,10 @@
  * - If none of those can be dialled directly, the link through the address serves as the *fallback*.
  * - While the process at the address shuts down and the router has no other, it looks for a successor there.
  */
-import { isIP } from 'node:net'
+
 import { type Address, addressKey, sameAddress, type Uid } from '../../base/address.js'
 import { inCleanContext } from '../../base/platform/async-context.js'
+import { isIP } from '../../base/platform/ip.js'
 import { Deadline } from '../../base/time/deadlines.js'
 import { backoffMs } from '../../base/time/delays.js'
 import { systemLookup } from '../../discovery/system-lookup.js'

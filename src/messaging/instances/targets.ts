@@ -1,9 +1,10 @@
 /** Validates the arguments of a transport's `router`, and expresses each kind of target as a discovery. */
-import { isIP } from 'node:net'
+
 import { type Address, addressKey, formatAddress } from '../../base/address.js'
 import { address, addressList, endpoint } from '../../base/options/checks.js'
 import { InvalidOptionError } from '../../base/options/invalid-option.js'
 import type { AddressOption } from '../../base/options/types.js'
+import { isIP } from '../../base/platform/ip.js'
 import { type Discovery, discoveryOption } from '../../discovery/discovery.js'
 import { staticDiscovery } from '../../discovery/static.js'
 import { systemLookup } from '../../discovery/system-lookup.js'

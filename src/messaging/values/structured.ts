@@ -4,7 +4,6 @@
  * surrogates and `__proto__` keys. The size of a value is limited by `messageBytesMax`.
  */
 import { types } from 'node:util'
-import { DefaultDeserializer } from 'node:v8'
 import { MESSAGING_LIMITS } from '../limits.js'
 import { define, StructuredReader } from './structured-reader.js'
 import {
@@ -19,14 +18,18 @@ import { isPlain, refusalAt } from './value-form.js'
 /** V8's encoding of `null`. The reader appends it, because V8 does not tell whether more values follow. */
 const END = 0x30
 
+/** Chosen at the first use, so that a process without structured values does not load `node:v8`. */
+let Deserializer: ReturnType<typeof chooseDeserializer> | undefined
+
 /**
  * Bun's `DefaultDeserializer` only throws. That of Node.js creates objects in the main realm, so in a sandbox such as
  * Jest's they would fail `instanceof Date`.
  */
-const Deserializer =
-  process.versions['bun'] === undefined && DefaultDeserializer instanceof Function
-    ? DefaultDeserializer
-    : StructuredReader
+function chooseDeserializer() {
+  const { DefaultDeserializer } = process.getBuiltinModule('node:v8')
+  const isUsable = process.versions['bun'] === undefined && DefaultDeserializer instanceof Function
+  return isUsable ? DefaultDeserializer : StructuredReader
+}
 
 export const STRUCTURED_CODEC = {
   name: 'structured',
@@ -77,6 +80,7 @@ function read(bytes: Uint8Array): unknown {
   copy[bytes.length] = END
   // A value that release 0.3.0 stored has the version of its own V8. Version 16 differs only for buffers above 4 GiB.
   if (copy[0] === 0xff && copy[1] === FORMAT_VERSION + 1) copy[1] = FORMAT_VERSION
+  Deserializer ??= chooseDeserializer()
   const deserializer = new Deserializer(copy)
   deserializer.readHeader()
   const value = deserializer.readValue()

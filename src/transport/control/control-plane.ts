@@ -7,7 +7,8 @@
  * routes inputs to them, and discounts local pauses. `driver.ts` runs it.
  */
 import type { Address, Uid } from '../../base/address.js'
-import { encodeFrame, FRAME_OVERHEAD_BYTES, FrameKind, GoodbyeReason } from '../../wire/frame.js'
+import { encodeFrame, FrameKind, GoodbyeReason } from '../../wire/frame.js'
+import { FRAME_OVERHEAD_BYTES } from '../../wire/frame-layout.js'
 import type { EchoAges } from '../echoes.js'
 import { CONTROL_LINK_LIMITS, TRANSPORT_LIMITS } from '../limits.js'
 import type { PeerStatus, QuarantineReason, SendResult, TransportCounters } from '../transport.js'

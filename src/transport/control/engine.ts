@@ -4,7 +4,7 @@
  */
 import type { Uid } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
-import { FRAME_HEADER_BYTES } from '../../wire/frame.js'
+import { FRAME_HEADER_BYTES } from '../../wire/frame-layout.js'
 import type { EchoAges } from '../echoes.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import type { PeerStatus, SendResult, TransportCounters } from '../transport.js'

@@ -2,7 +2,7 @@
  * Reassembles length-prefixed frames from a byte stream. It allocates nothing for a declared length until all
  * the bytes have arrived.
  */
-import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES } from '../../wire/frame.js'
+import { FRAME_HEADER_BYTES, FRAME_LENGTH_BYTES } from '../../wire/frame-layout.js'
 
 const NOTHING = new Uint8Array(0)
 

@@ -2,14 +2,8 @@
  * Handles socket events and connection timeouts. Splits bytes into frames, validates them, and routes them to
  * the handshake or the link. Bad input is counted and closes its connection.
  */
-import {
-  decodeFrame,
-  FRAME_HEADER_BYTES,
-  FrameKind,
-  frameCrcMatches,
-  isFrameKind,
-  Lane,
-} from '../../wire/frame.js'
+import { decodeFrame, FrameKind, frameCrcMatches, isFrameKind, Lane } from '../../wire/frame.js'
+import { FRAME_HEADER_BYTES } from '../../wire/frame-layout.js'
 import { hasHelloMagic } from '../../wire/hello.js'
 import { TRANSPORT_LIMITS } from '../limits.js'
 import type { BadInputReason, Stranger } from '../transport.js'

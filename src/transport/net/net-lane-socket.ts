@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net'
 import { isReused, receiveBuffer } from '../../base/platform/shared-buffers.js'
-import { FRAME_LENGTH_BYTES } from '../../wire/frame.js'
+import { FRAME_LENGTH_BYTES } from '../../wire/frame-layout.js'
 import type { LaneEnd, LaneSocket, LaneSocketHandler, TcpEnds } from '../lane-socket.js'
 import { NET_LIMITS } from '../limits.js'
 import { isReset } from './socket-errors.js'

@@ -5,7 +5,7 @@
  */
 import { randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
-import { FRAME_LENGTH_BYTES, viewOf } from '../../wire/frame.js'
+import { FRAME_LENGTH_BYTES, viewOf } from '../../wire/frame-layout.js'
 import {
   decodeMove,
   encodeMove,

@@ -4,7 +4,7 @@
  * ends therefore authenticate with one-time tickets, which were sent over the lane's TCP connection.
  */
 import { timingSafeEqual } from 'node:crypto'
-import { connect, createServer, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { UNIX_LIMITS } from '../limits.js'
 
 /** `sun_path` on Linux. */
@@ -38,7 +38,7 @@ export function awaitPeer(name: Uint8Array, ticket: Uint8Array, events: Rendezvo
     for (const client of clients) client.destroy()
     clients.clear()
   }
-  const server = createServer({ allowHalfOpen: true }, (socket) => {
+  const server = process.getBuiltinModule('node:net').createServer({ allowHalfOpen: true }, (socket) => {
     clients.add(socket)
     expectTicket(socket, ticket, (result) => {
       if (!clients.delete(socket)) return
@@ -78,7 +78,7 @@ export function connectToPeer(
   expected: Uint8Array,
   onTicket: (result: TicketResult) => void,
 ): Socket {
-  const socket = connect({ path: pathOf(name), allowHalfOpen: true })
+  const socket = process.getBuiltinModule('node:net').connect({ path: pathOf(name), allowHalfOpen: true })
   expectTicket(socket, expected, onTicket)
   socket.write(own)
   return socket

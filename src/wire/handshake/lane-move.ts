@@ -1,6 +1,6 @@
 /** The messages, sent over TCP, that negotiate a lane's move to a Unix socket. */
 import { ByteBuffer } from 'flatbuffers'
-import { FRAME_LENGTH_BYTES, viewOf } from '../frame.js'
+import { FRAME_LENGTH_BYTES, viewOf } from '../frame-layout.js'
 import { Move } from '../generated/move.js'
 import { StayReason } from '../generated/stay-reason.js'
 import type { WhyNotUnix } from './lanes.js'

@@ -5,13 +5,13 @@ import {
   encodeFrame,
   encodeGoodbye,
   encodeQuarantined,
-  FRAME_OVERHEAD_BYTES,
   FrameKind,
   GoodbyeReason,
   Lane,
   QuarantineReason,
   RefusalReason,
 } from '../../../src/wire/frame.js'
+import { FRAME_OVERHEAD_BYTES } from '../../../src/wire/frame-layout.js'
 import {
   ackTail,
   concat,

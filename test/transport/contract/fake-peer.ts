@@ -6,11 +6,11 @@ import {
   decodeFrame,
   encodeFrame,
   encodeHeartbeat,
-  FRAME_OVERHEAD_BYTES,
   type Frame,
   FrameKind,
   Lane,
 } from '../../../src/wire/frame.js'
+import { FRAME_OVERHEAD_BYTES } from '../../../src/wire/frame-layout.js'
 import { decodeHello, encodeHelloBody, HELLO_STRUCT_BYTES, type Hello } from '../../../src/wire/hello.js'
 import { ackTail, concat, NONCE_BYTES, proofOf, readAckProofs } from './fake-admission.js'
 import { freshUid, type Harness, type RawListener, type RawStream } from './harness.js'

@@ -4,12 +4,12 @@ import { CONTROL_LINK_LIMITS } from '../../../src/transport/limits.js'
 import {
   encodeFrame,
   encodeRefusal,
-  FRAME_OVERHEAD_BYTES,
   FrameKind,
   QuarantineReason,
   type RefusalBody,
   RefusalReason,
 } from '../../../src/wire/frame.js'
+import { FRAME_OVERHEAD_BYTES } from '../../../src/wire/frame-layout.js'
 import { ackTail, concat, PROOF_BYTES, proofOf, secretOf } from './fake-admission.js'
 import { type FakeIdentity, FakePeer } from './fake-peer.js'
 import { counter, eventsOf, freshUid, isLinked, type Node, startNode } from './harness.js'

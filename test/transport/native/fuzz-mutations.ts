@@ -8,12 +8,12 @@ import {
   encodeQuarantined,
   encodeRefusal,
   encodeWatch,
-  FRAME_OVERHEAD_BYTES,
   FrameKind,
   GoodbyeReason,
   QuarantineReason,
   RefusalReason,
 } from '../../../src/wire/frame.js'
+import { FRAME_OVERHEAD_BYTES } from '../../../src/wire/frame-layout.js'
 import { OWN_UID, PEER_UID } from '../plane-rig.js'
 
 /** Boundary values. */
