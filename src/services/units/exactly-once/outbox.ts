@@ -126,7 +126,6 @@ export class Outbox {
   readonly #total: HeldLoad = { messages: 0, bytes: 0 }
   readonly #epoch: number
   #count = 0
-  #hasStoredEpoch = false
   /** Imported messages that are held, by sender. */
   readonly #imported = new Map<string, Outgoing[]>()
   #importTimer: { cancel(): void } | undefined
@@ -159,9 +158,8 @@ export class Outbox {
   /** Puts the message into the table. It stays there until it is released. */
   store(message: Outgoing): void {
     const { table } = this
-    if (!this.#hasStoredEpoch || table.get(entryId('epoch')) === undefined)
+    if (this.#count === 0 || table.get(entryId('epoch')) === undefined)
       table.put(entryId('epoch'), json.encode(json.count, this.#epoch))
-    this.#hasStoredEpoch = true
     this.#enter(message, messageNumber(this.#epoch, this.#count++))
     this.#write(message)
   }

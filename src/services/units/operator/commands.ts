@@ -2,7 +2,6 @@
 import type { Uid } from '../../../base/address.js'
 import { STORED_KEYS, type StoredKey } from '../../../cluster/entity-operator.js'
 import * as json from '../../../wire/json.js'
-import type { Entry } from '../../snapshots/format/entity-table.js'
 
 export interface Row {
   readonly id: string
@@ -17,6 +16,8 @@ export interface Row {
   readonly alarmAtMs?: number | undefined
   /** The entity runs, but its current state could not be collected. */
   readonly isStale?: boolean | undefined
+  /** In the reply to `show`: it has outgoing messages or keys. */
+  readonly hasMessages?: boolean | undefined
   /** In the reply to `check`: see `ImportFinding`. */
   readonly fault?: string | undefined
   readonly migratesTo?: number | undefined
@@ -39,8 +40,6 @@ export interface ShardReply {
   /** For `replace`: the entities that had a saved state. For `check`: the findings, up to the first fault. */
   readonly rows: readonly Row[]
   readonly hasMore?: boolean | undefined
-  /** The entries that accompany the rows, such as their keys and outgoing messages. */
-  readonly own?: readonly Row[] | undefined
   /** For `forCut`: the node that will have the checkpoint. The rows are then the stale entities. */
   readonly owner?: Uid | undefined
   readonly fence?: number | undefined
@@ -55,6 +54,7 @@ const ROWS = json.list(
     outgoing: json.optional(json.list(json.text)),
     alarmAtMs: json.optional(json.count),
     isStale: json.optional(json.flag),
+    hasMessages: json.optional(json.flag),
     fault: json.optional(json.text),
     migratesTo: json.optional(json.count),
   }),
@@ -70,7 +70,6 @@ export const COMMAND = json.variants<ShardCommand>({
 export const REPLY = json.object<ShardReply>({
   rows: ROWS,
   hasMore: json.optional(json.flag),
-  own: json.optional(ROWS),
   owner: json.optional(json.uid),
   fence: json.optional(json.count),
 })
@@ -80,11 +79,6 @@ const KEYS_BYTES = 40
 /** An upper bound on the encoded size of a row whose record has this many bytes. */
 export function rowBytes(id: string, recordBytes: number): number {
   return KEYS_BYTES + 3 * id.length + 4 * Math.ceil(recordBytes / 3)
-}
-
-export function entriesIn({ rows, own = [] }: ShardReply): Entry[] {
-  const bytesOf = (record?: string) => (record === undefined ? undefined : Buffer.from(record, 'base64'))
-  return [...rows, ...own].map(({ id, record }) => ({ id, state: bytesOf(record), isPassivated: true }))
 }
 
 export function base64Of(bytes: Uint8Array): string {

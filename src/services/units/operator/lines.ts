@@ -71,7 +71,7 @@ function messageOf(name: string, unit: string, { head, bytes, number }: Numbered
   return { ...Object.fromEntries(given), base64: base64Of(bytes), key, atMs: head.atMs }
 }
 
-function entityOf(id: string, record: Uint8Array): StoredEntity {
+export function entityOf(id: string, record: Uint8Array): StoredEntity {
   const { body, version, alarmAtMs, deleted, declared } = readRecord(record)
   const dated = reviveDates(json.parse(body), body)
   const marks = dateMarksOf(dated)

@@ -18,7 +18,6 @@ import {
 import { ImportEnd } from '../../../cluster/import-end.js'
 import * as json from '../../../wire/json.js'
 import { WITHOUT_RECEIPTS } from '../../../wire/previous-release.js'
-import { atOnce } from '../../snapshots/changes/slices.js'
 import { SHARD_SIGN, shardOf } from '../allocation/offer.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'
 import { shardQuery } from '../delivery/protocol.js'
@@ -30,7 +29,6 @@ import type { UnitService } from '../unit-service.js'
 import {
   base64Of,
   COMMAND,
-  entriesIn,
   REPLY,
   type Row,
   rowBytes,
@@ -39,10 +37,10 @@ import {
 } from './commands.js'
 import { exportCut, type Source } from './export.js'
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
-import { draftsOf, lineOf, recordOf } from './lines.js'
+import { entityOf, recordOf } from './lines.js'
 import { askSingleUnit, type OperatorPorts, storedEntriesOf } from './single-units.js'
 import { LiveMessageOperator } from './stored-messages.js'
-import { storedEntriesOfShard, storedNamesOf } from './stored-names.js'
+import { storedNamesOf } from './stored-names.js'
 
 /** Exports every name that has stored state, as one cut. */
 export async function* exportAll(
@@ -121,8 +119,7 @@ export class LiveEntityOperator implements CheckingEntityOperator {
         this.#name,
         'a name that a member declares, because this node has no storage to read it from. Export through a node that has',
       )
-    const read = this.#isSingle ? storedEntriesOf : storedEntriesOfShard
-    return read(snapshots, this.#unitOf(shard), units.runtime.clock)
+    return storedEntriesOf(snapshots, this.#unitOf(shard), units.runtime.clock)
   }
 
   async #readPages(shard: number, first: ShardReply) {
@@ -131,18 +128,16 @@ export class LiveEntityOperator implements CheckingEntityOperator {
       page = await this.#ask(shard, { type: 'scan', after: page.rows.at(-1)?.id, withRecords: true })
       for (const { id, isStale } of page.rows) if (isStale) this.onStale(id)
     }
-    return pages.flatMap(entriesIn)
+    const rows = pages.flatMap((page) => page.rows)
+    return rows.map(({ id, record }) => ({ id, state: bytesOf(record), isPassivated: true }))
   }
 
   async show(id: string): Promise<StoredEntity | undefined> {
-    const shard = this.#shardOf(id)
-    const reply = await this.#ask(shard, { type: 'show', id })
-    if (reply.rows[0]?.isStale) this.onStale(id)
-    const [draft] = atOnce(draftsOf(entriesIn(reply)))
-    if (draft?.record === undefined) return undefined
+    const [row] = (await this.#ask(this.#shardOf(id), { type: 'show', id })).rows
+    if (row?.isStale) this.onStale(id)
+    const record = bytesOf(row?.record)
     // Safety: a message may be delivered before the line is imported, and would then take effect twice.
-    const { messages, keys, ...line } = lineOf(this.#name, this.#unitOf(shard), draft)!
-    return (messages ?? keys) ? { ...line, keepsMessages: true } : line
+    return record && { ...entityOf(id, record), ...(row!.hasMessages && { keepsMessages: true }) }
   }
 
   async delete(id: string): Promise<boolean> {
@@ -163,9 +158,9 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     let count = 0
     for await (const batch of this.#batchesOf(entities)) {
       if (!isArray) await this.#admit(batch)
-      const rows = Array.from(batch.rows.values(), (row) => {
-        const early = end.postpone(this.#name, row.line, this.canPost)
-        return early === row.line ? row : this.#rowOf(early)
+      const rows = Array.from(batch.items.values(), ({ line, row }) => {
+        const early = end.postpone(this.#name, line, this.canPost)
+        return early === line ? row : this.#rowOf(early)
       })
       await this.#sendAll('replace', rows)
       count += batch.count
@@ -179,19 +174,31 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 
   async post(entities: readonly StoredEntity[]): Promise<void> {
-    for await (const { rows } of this.#batchesOf(entities)) await this.#sendAll('post', rows.values())
+    for await (const { items } of this.#batchesOf(entities))
+      await this.#sendAll(
+        'post',
+        Array.from(items.values(), ({ row }) => row),
+      )
   }
 
   async check(entities: readonly StoredEntity[]): Promise<readonly ImportFinding[]> {
     const findings: ImportFinding[] = []
-    for await (const { rows } of this.#batchesOf(entities))
-      for (const { id, fault, migratesTo } of await this.#sendAll('check', rows.values()))
-        findings.push({ index: rows.get(id)!.index, fault, migratesTo })
+    for await (const batch of this.#batchesOf(entities))
+      for (const { id, fault, migratesTo } of await this.#check(batch))
+        findings.push({ index: batch.items.get(id)!.index, fault, migratesTo })
     return findings.sort((a, b) => a.index - b.index)
   }
 
+  #check({ items }: Batch): Promise<Row[]> {
+    const rows = Array.from(items.values(), ({ row: { id, record } }) => ({ id, record }))
+    return this.#sendAll(
+      'check',
+      rows.filter(({ record }) => record !== undefined),
+    )
+  }
+
   async #admit(batch: Batch): Promise<void> {
-    const findings = await this.#sendAll('check', batch.rows.values())
+    const findings = await this.#check(batch)
     const refused = findings.find(({ fault }) => fault !== undefined)
     if (refused !== undefined)
       throw new InvalidOptionError(
@@ -212,8 +219,8 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 
   /** Settles only when no command is in flight, so that no write overtakes the caller's next step. */
-  async #sendAll(type: RowsCommand, all: Iterable<Row>) {
-    const messages = this.#messagesOf(type, all)
+  async #sendAll(type: 'check' | 'replace' | 'post', all: Iterable<Row>) {
+    const messages = this.#messagesOf(all)
     const replies: ShardReply[] = []
     while (messages.length > 0) {
       const sent = messages
@@ -225,18 +232,11 @@ export class LiveEntityOperator implements CheckingEntityOperator {
     return replies.flatMap((reply) => reply.rows)
   }
 
-  #messagesOf(type: RowsCommand, rows: Iterable<Row>) {
+  #messagesOf(rows: Iterable<Row>) {
     const messages: { shard: number; rows: Row[]; bytes: number }[] = []
     const lastOfShard = new Map<number, (typeof messages)[number]>()
-    for (const { id, record, keys, outgoing, alarmAtMs } of rows) {
-      if (type === 'check' && record === undefined) continue
-      const row =
-        type === 'post'
-          ? { id, outgoing, alarmAtMs }
-          : type === 'check'
-            ? { id, record }
-            : { id, record, keys }
-      const [shard, bytes] = [this.#shardOf(id), sizeOf(row)]
+    for (const row of rows) {
+      const [shard, bytes] = [this.#shardOf(row.id), sizeOf(row)]
       let message = lastOfShard.get(shard)
       if (message === undefined || message.bytes + bytes > LIMITS.messageBytes) {
         message = { shard, rows: [], bytes: 0 }
@@ -296,11 +296,11 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 
   async *#batchesOf(entities: Iterable<StoredEntity> | AsyncIterable<StoredEntity>): AsyncGenerator<Batch> {
-    const empty = (): Batch => ({ rows: new Map(), count: 0, bytes: 0 })
+    const empty = (): Batch => ({ items: new Map(), count: 0, bytes: 0 })
     let [batch, index] = [empty(), 0]
     for await (const entity of entities) {
       const row = this.#rowOf(checkStoredEntity(entity))
-      batch.rows.set(row.id, { ...row, index: index++, line: entity })
+      batch.items.set(row.id, { row, index: index++, line: entity })
       batch.count += 1
       batch.bytes += sizeOf(row)
       if (batch.bytes < LIMITS.batchBytes) continue
@@ -339,11 +339,9 @@ export class LiveEntityOperator implements CheckingEntityOperator {
   }
 }
 
-type RowsCommand = 'check' | 'replace' | 'post'
-
 interface Batch {
   /** By id. If an id is repeated, its last line wins. */
-  readonly rows: Map<string, Row & { readonly index: number; readonly line: StoredEntity }>
+  readonly items: Map<string, { readonly row: Row; readonly index: number; readonly line: StoredEntity }>
   count: number
   bytes: number
 }
@@ -357,6 +355,10 @@ function shardsOf(name: string, { directory, units }: OperatorPorts): number | u
 
 function afterIn(options: EntityScanOptions = {}): string | undefined {
   return new Reader(options, '', ['after']).optional('after', entityIdCheck, undefined)
+}
+
+function bytesOf(base64: string | undefined): Uint8Array | undefined {
+  return base64 === undefined ? undefined : Buffer.from(base64, 'base64')
 }
 
 function sizeOf({ record = '', ...rest }: Row): number {

@@ -19,7 +19,7 @@ import {
 import { checkImport } from './import-check.js'
 import { OPERATOR_LIMITS as LIMITS } from './limits.js'
 import type { Parcels } from './parcels.js'
-import { cutOf, ownRowsOf, post, replaceOwn } from './table-commands.js'
+import { cutOf, hasMessagesOrKeys, post, replaceOwn } from './table-commands.js'
 
 export interface CommandPorts {
   readonly clock: ShellClock
@@ -71,8 +71,8 @@ export class ShardCommands {
       throw new Error('these entities have no saved state; declare them with state or remember')
     if (command.type === 'show') {
       await ports.refresh([command.id])
-      const own = table && ownRowsOf(table, command.id)
-      return { rows: [await this.#read(command.id)], own }
+      const hasMessages = table && hasMessagesOrKeys(table, command.id)
+      return { rows: [{ ...(await this.#read(command.id)), hasMessages }] }
     }
     if (command.type === 'scan' && command.forCut && table !== undefined) {
       const ids = ports.running()

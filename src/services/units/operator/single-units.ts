@@ -11,11 +11,14 @@ import { memberByUid } from '../../../membership/model/member-index.js'
 import * as json from '../../../wire/json.js'
 import type { WorkPermit } from '../../coordination/permit.js'
 import type { Directory } from '../../directory/directory.js'
-import { type Entry, isOwn } from '../../snapshots/format/entity-table.js'
+import { inSlices } from '../../snapshots/changes/slices.js'
+import { type Entry, readTable } from '../../snapshots/format/entity-table.js'
 import type { ReplicatedStore } from '../../snapshots/replication/replicated-snapshots.js'
 import type { SnapshotStore } from '../../snapshots/snapshot-store.js'
+import { SHARD_SIGN } from '../allocation/offer.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
 import { fenceIn, locate, UNIT_PREFIX } from '../delivery/locate.js'
+import { namesIn } from '../exactly-once/entries.js'
 import { SingleTable } from '../exactly-once/single-table.js'
 import type { UnitSupervisor } from '../lifecycle/supervisor.js'
 import type { UnitService } from '../unit-service.js'
@@ -93,27 +96,21 @@ export async function askSingleUnit(
   )
 }
 
-/** The entries of the newest snapshot of a singleton or job. The first is its state. */
+/** The entries of a unit's newest snapshot. The first of a singleton or job is its state. */
 export async function storedEntriesOf(
-  snapshots: SnapshotStore,
+  snapshots: SnapshotStore & Partial<Pick<ReplicatedStore, 'newest'>>,
   unit: string,
   clock: ShellClock,
 ): Promise<Entry[]> {
-  const table = await SingleTable.load(await newestSnapshotOf(snapshots, unit), clock)
-  return [...table.freeze(unit).entries()]
-}
-
-export async function newestSnapshotOf(
-  snapshots: SnapshotStore & Partial<Pick<ReplicatedStore, 'newest'>>,
-  unit: string,
-): Promise<Uint8Array | undefined> {
   const [newest] = await (snapshots.newest?.(unit) ?? snapshots.history(unit))
   const holders = newest === undefined ? snapshots.holders?.(unit) : undefined
-  if (!holders?.length) return newest?.bytes
-  throw new SkeinError(
-    'ERR_SKEIN_STORAGE',
-    `the state of ${unit} is unavailable; start one of ${holders.join(', ')}`,
-  )
+  if (holders?.length) {
+    const text = `the state of ${unit} is unavailable; start one of ${holders.join(', ')}`
+    throw new SkeinError('ERR_SKEIN_STORAGE', text)
+  }
+  if (!unit.includes(SHARD_SIGN))
+    return [...(await SingleTable.load(newest?.bytes, clock)).freeze(unit).entries()]
+  return [...(await inSlices(readTable(newest?.bytes ?? new Uint8Array()), clock)).values()]
 }
 
 /** Resolves with undefined if the unit has left this node, or cannot be read yet. */
@@ -164,10 +161,13 @@ async function read(
     if (!isSkeinError(error, 'ERR_SKEIN_STORAGE') || !error.retryable) throw error
   })
   if (!entries || supervisor.status.state === 'stopping' || turns !== supervisor.turns) return undefined
-  const all = entries.flatMap(({ id, state }) => (state ? { id, record: base64Of(state) } : []))
   // A job whose first snapshot has failed has nothing that it could save for a cut.
-  if (forCut && turns?.table && !(isStale && all.length === 0))
+  if (forCut && turns?.table && !(isStale && entries.every(({ state }) => state === undefined)))
     return cutOf(turns.table, isStale ? [name] : [])
-  const rows = all.filter(({ id }) => !isOwn(id)).map((row) => ({ ...row, isStale }))
-  return { rows, own: all.filter(({ id }) => isOwn(id)), fence }
+  const hasMessages = entries.some(({ id }) => namesIn(id, 'outgoing') ?? namesIn(id, 'key'))
+  // Only an export needs skein's own entries.
+  const rows = (forCut ? entries : entries.slice(0, 1)).flatMap(({ id, state }) =>
+    state ? { id, record: base64Of(state), ...(id === name && { isStale, hasMessages }) } : [],
+  )
+  return { rows, fence }
 }

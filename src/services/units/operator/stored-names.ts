@@ -1,16 +1,12 @@
 /** Finds every name that has stored state, for `skein entities export --all`. */
 
 import { isSkeinError } from '../../../base/errors.js'
-import type { ShellClock } from '../../../base/time/clock.js'
 import type { StoredName } from '../../../cluster/entity-operator.js'
 import * as json from '../../../wire/json.js'
-import { inSlices } from '../../snapshots/changes/slices.js'
-import { type Entry, readTable } from '../../snapshots/format/entity-table.js'
-import type { SnapshotStore } from '../../snapshots/snapshot-store.js'
 import { LOCK_TABLE_UNIT, SHARD_SIGN } from '../allocation/offer.js'
 import { UNIT_PREFIX } from '../delivery/locate.js'
 import { OPERATOR_LIMITS } from './limits.js'
-import { newestSnapshotOf, type OperatorPorts, serveMembers } from './single-units.js'
+import { type OperatorPorts, serveMembers } from './single-units.js'
 
 const TOPIC = 'skein:unit-names'
 const DECLARED = json.list(json.object({ name: json.text, isPersisted: json.flag }))
@@ -47,14 +43,4 @@ export async function storedNamesOf(ports: OperatorPorts): Promise<StoredName[]>
   for (const { name, isPersisted } of declared) if (isPersisted) names.set(name, true)
   names.delete(LOCK_TABLE_UNIT)
   return [...names.keys()].sort().map((name) => ({ name, isDeclared: names.get(name)! }))
-}
-
-/** The entries in the newest snapshot of a shard. */
-export async function storedEntriesOfShard(
-  snapshots: SnapshotStore,
-  shard: string,
-  clock: ShellClock,
-): Promise<Iterable<Entry>> {
-  const table = (await newestSnapshotOf(snapshots, shard)) ?? new Uint8Array()
-  return (await inSlices(readTable(table), clock)).values()
 }

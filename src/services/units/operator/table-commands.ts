@@ -3,7 +3,7 @@ import { RequestDeclined } from '../../../messaging/failures.js'
 import { entryId, readOutgoing } from '../exactly-once/entries.js'
 import type { MessageTable } from '../exactly-once/message-table.js'
 import { Outgoing } from '../exactly-once/outbox.js'
-import { base64Of, type Row, type ShardReply } from './commands.js'
+import type { Row, ShardReply } from './commands.js'
 
 /** The reply to `forCut`. */
 export function cutOf({ exchange, unit }: MessageTable, staleIds: readonly string[]): ShardReply {
@@ -11,9 +11,8 @@ export function cutOf({ exchange, unit }: MessageTable, staleIds: readonly strin
   return { rows, owner: exchange.uid, fence: unit.fence }
 }
 
-export function ownRowsOf(table: MessageTable, entity: string): Row[] {
-  const ids = sentBy(table, entity).map(({ number }) => entryId('outgoing', number))
-  return [...ids, ...table.keys.idsOf(entity)].map((id) => ({ id, record: base64Of(table.get(id)!) }))
+export function hasMessagesOrKeys(table: MessageTable, entity: string): boolean {
+  return sentBy(table, entity).length + table.keys.idsOf(entity).length > 0
 }
 
 /** Call it in the step that replaces the entity's record. Its imported messages follow with `post`. */
