@@ -237,13 +237,7 @@ function machineSettings(
 // The starting node ignores such a list, so that it does not join the original's cluster (F5 in
 // docs/internals/rules.md).
 
-interface StartingNode {
-  /** Undefined if it is generated at each start. */
-  readonly nodeId: string | undefined
-  readonly listen: Address
-  readonly advertise: Address
-  readonly seeds: readonly Address[] | undefined
-}
+type StartingNode = Pick<ResolvedOptions, 'nodeId' | 'listen' | 'advertise' | 'seeds'>
 
 const LOOPBACK = /^(localhost$|127\.|::1$)/
 

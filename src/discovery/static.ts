@@ -1,4 +1,5 @@
 /** Discovery through a fixed list of addresses. */
+import { listText } from '../base/list-text.js'
 import { refuseOptions } from '../base/options/argument.js'
 import { type Endpoint, endpoint, listOf } from '../base/options/checks.js'
 import { formatContactPoint } from './contact-points.js'
@@ -17,9 +18,7 @@ export function staticDiscovery(addresses: readonly (string | Endpoint)[], extra
   refuseOptions(extra)
   const check = listOf(endpoint, 1, DISCOVERY_LIMITS.contactPointsMax, formatContactPoint)
   const points = check(addresses, 'addresses')
-  const shown = points.slice(0, NAMED_MAX).map(formatContactPoint).join(', ')
-  const more = points.length > NAMED_MAX ? ` and ${points.length - NAMED_MAX} more` : ''
-  const name = `static ${shown}${more}`
+  const name = `static ${listText(points.map(formatContactPoint), NAMED_MAX)}`
   return {
     name,
     lookup: async (signal) => {

@@ -5,10 +5,9 @@ import { isLoopback } from '../base/options/checks.js'
 import { InvalidOptionError } from '../base/options/invalid-option.js'
 import { systemClock } from '../base/time/clock.js'
 import { CertificateMonitor } from '../cluster/diagnostics/certificate-monitor.js'
-import type { Seeker } from '../cluster/lifecycle/incarnation.js'
 import type { FindSeeds } from '../cluster/lifecycle/supervisor.js'
 import type { Membership } from '../cluster/membership.js'
-import { Bootstrap, type BootstrapExplanation } from '../discovery/bootstrap/bootstrap.js'
+import { Bootstrap } from '../discovery/bootstrap/bootstrap.js'
 import { type ContactAnswer, contactJson, memberContact } from '../discovery/bootstrap/contact.js'
 import { Credentials } from '../discovery/bootstrap/credentials.js'
 import { BOOTSTRAP_LIMITS } from '../discovery/bootstrap/limits.js'
@@ -49,7 +48,8 @@ export class NodeManagement {
   #isNodeClosed = false
   /** The address of the current incarnation. */
   #self: UniqueAddress | undefined
-  #search: SeedSearch | undefined
+  /** The current incarnation's search for seeds. */
+  #search: Bootstrap | undefined
   #periodic: PeriodicDiscovery | undefined
   /** The hosts from the latest discovery lookup. Other nodes may use one of them to address this server. */
   #discoveredHosts: readonly string[] = []
@@ -123,34 +123,53 @@ export class NodeManagement {
     if (this.#bootstrap !== undefined) this.#refuseLoopbackServer(self.address)
     const isFirst = this.#opening === undefined
     this.#stopDiscovery()
-    const search =
-      this.#bootstrap && new SeedSearch(this.#bootstrap, this.#options.name, self, publish, this.#credentials)
+    this.#search = undefined
     this.#self = self
-    this.#search = search
     this.#publish = publish
     this.#opening ??= this.#open(node)
     const server = await this.#opening
+    const options = this.#bootstrap
+    const isAbandoned = () => this.#isNodeClosed || (options !== undefined && this.#self !== self)
     // The join was abandoned in the meantime. The server closes with the node.
-    if (this.#isNodeClosed || this.#search !== search) return undefined
+    if (isAbandoned()) return undefined
     if (isFirst) publish({ type: 'managementListening', url: server.url, host: server.host })
-    const seeds = await search?.seeds(server.port, node, seeker)
-    if (this.#bootstrap !== undefined && !this.#isNodeClosed && this.#search === search) {
-      const contactPoint = { host: self.address.host, port: server.port }
-      const clock = { clock: systemClock, random: Math.random }
-      const parts = {
-        ...this.#bootstrap,
-        self,
-        contactPoint,
-        ...clock,
-        credentials: this.#credentials,
-        state: () => node.state,
-        found: lookFor,
-        missing: seeker.missing,
-        undiscovered: seeker.undiscovered,
-      }
-      this.#periodic = new PeriodicDiscovery(parts)
-      this.#periodic.start()
+    if (options === undefined) return undefined
+    const parts = {
+      self,
+      contactPoint: { host: self.address.host, port: server.port },
+      credentials: this.#credentials,
+      clock: systemClock,
+      random: Math.random,
     }
+    const seeds = await new Promise<readonly Address[]>((resolve, reject) => {
+      const search = new Bootstrap(options, {
+        ...parts,
+        cluster: this.#options.name,
+        remembered: seeker.remembered,
+        discovered: seeker.discovered,
+        waits: (waiting) =>
+          publish({ type: 'bootstrapWaiting', waitsFor: waiting.for, why: waitingText(waiting) }),
+        decided: (decision, seeds) => {
+          publish({ type: 'bootstrapDecided', decision, seeds })
+          if (decision === 'found') seeker.found()
+          resolve(seeds)
+        },
+        gaveUp: reject,
+      })
+      this.#search = search
+      search.start()
+      seeker.onceInside(() => search.join(seedsIn(node, self)))
+    })
+    if (isAbandoned()) return seeds
+    this.#periodic = new PeriodicDiscovery({
+      ...options,
+      ...parts,
+      state: () => node.state,
+      found: lookFor,
+      missing: seeker.missing,
+      undiscovered: seeker.undiscovered,
+    })
+    this.#periodic.start()
     return seeds
   }
 
@@ -186,7 +205,7 @@ export class NodeManagement {
           this.#search?.asked(from)
           return contactJson(answer())
         },
-        join: (seeds) => this.#search?.join(seeds) ?? false,
+        join: (seeds) => this.#search?.join(seeds.flatMap((seed) => parseAddress(seed) ?? [])) ?? false,
         bootstrap: () => this.#search?.explain(),
         names: () => [...this.#discoveredHosts, (this.#self as UniqueAddress).address.host],
         node,
@@ -245,81 +264,9 @@ function controlled(cluster: string, node: Membership): Controlled {
   }
 }
 
-/** The bootstrap of one incarnation. */
-class SeedSearch {
-  readonly #options: ResolvedBootstrapOptions
-  readonly #cluster: string
-  readonly #self: UniqueAddress
-  readonly #publish: Publish
-  readonly #credentials: Credentials
-  #bootstrap: Bootstrap | undefined
-
-  constructor(
-    options: ResolvedBootstrapOptions,
-    cluster: string,
-    self: UniqueAddress,
-    publish: Publish,
-    credentials: Credentials,
-  ) {
-    this.#credentials = credentials
-    this.#options = options
-    this.#cluster = cluster
-    this.#self = self
-    this.#publish = publish
-  }
-
-  /** `port` is that of the management server. */
-  seeds(port: number, node: Membership, seeker: Seeker): Promise<readonly Address[]> {
-    return new Promise((resolve, reject) => {
-      const bootstrap = new Bootstrap(this.#options, {
-        cluster: this.#cluster,
-        self: this.#self,
-        contactPoint: { host: this.#self.address.host, port },
-        credentials: this.#credentials,
-        clock: systemClock,
-        random: Math.random,
-        remembered: seeker.remembered,
-        discovered: seeker.discovered,
-        waits: (waiting) =>
-          this.#publish({ type: 'bootstrapWaiting', waitsFor: waiting.for, why: waitingText(waiting) }),
-        decided: (decision, seeds) => {
-          this.#publish({ type: 'bootstrapDecided', decision, seeds })
-          if (decision === 'found') seeker.found()
-          resolve(seeds)
-        },
-        gaveUp: reject,
-      })
-      this.#bootstrap = bootstrap
-      bootstrap.start()
-      seeker.onceInside(() => bootstrap.join(this.#seedsIn(node)))
-    })
-  }
-
-  /** The seeds of a node that has just joined or founded a cluster. A founder has no other members. */
-  #seedsIn({ state }: Membership): readonly Address[] {
-    const others = state.members.filter(({ uid }) => uid !== this.#self.uid)
-    const seeds = others.length === 0 ? [this.#self] : others.slice(0, BOOTSTRAP_LIMITS.membersNamedMax)
-    return seeds.map(({ address }) => address)
-  }
-
-  stop(): void {
-    this.#bootstrap?.stop()
-  }
-
-  asked(from: string | undefined): void {
-    this.#bootstrap?.asked(from)
-  }
-
-  answer(): ContactAnswer | undefined {
-    return this.#bootstrap?.answer()
-  }
-
-  join(seeds: readonly string[]): boolean {
-    const addresses = seeds.flatMap((seed) => parseAddress(seed) ?? [])
-    return this.#bootstrap?.join(addresses) ?? false
-  }
-
-  explain(): BootstrapExplanation | undefined {
-    return this.#bootstrap?.explain()
-  }
+/** The seeds of a node that has just joined or founded a cluster. A founder has no other members. */
+function seedsIn({ state }: Membership, self: UniqueAddress): readonly Address[] {
+  const others = state.members.filter(({ uid }) => uid !== self.uid)
+  const seeds = others.length === 0 ? [self] : others.slice(0, BOOTSTRAP_LIMITS.membersNamedMax)
+  return seeds.map(({ address }) => address)
 }

@@ -34,7 +34,7 @@ export function machineClock(boot: string = bootId()): MachineClock {
   }
 }
 
-function bootId(): string {
+export function bootId(): string {
   try {
     return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
   } catch {

@@ -16,7 +16,7 @@ import { createTransport } from '../../node/create-transport.js'
 import { CertificateFiles } from '../../node/settings/certificate-files.js'
 import { TLS_SETTINGS } from '../../node/settings/table.js'
 import { nodeSources, type TlsFlags } from '../../node/settings/tls.js'
-import { LineReader } from '../../operate/control-socket/line-reader.js'
+import { readLines, withFinalNewline } from '../../operate/control-socket/line-reader.js'
 import { silent } from '../../transport/network-options.js'
 import { checkTls } from '../../transport/tls-options.js'
 import { EXIT, type ExitName, exitHelp } from '../exit.js'
@@ -210,17 +210,12 @@ async function oneValue(argument: string | undefined, encoding: Encoding): Promi
 async function* valuesOfLines(encoding: Encoding): AsyncGenerator<Uint8Array> {
   let count = 0
   const source = () => `line ${count + 1} of standard input`
-  const reader = new LineReader(VALUE_BYTES_MAX, (line) =>
-    textIn(line, encoding, source()).replace(/\r$/, ''),
-  )
-  function* valuesIn(chunk: Buffer) {
-    reader.push(chunk)
-    for (let line = reader.next(); line !== undefined; line = reader.next(), count += 1)
-      if (line.trim() !== '') yield bytesOf(line, encoding, source())
-    if (reader.isTooLong) throw tooLong(source())
+  const lines = readLines(withFinalNewline(process.stdin), VALUE_BYTES_MAX, () => tooLong(source()))
+  for await (const bytes of lines) {
+    const line = textIn(bytes, encoding, source()).replace(/\r$/, '')
+    if (line.trim() !== '') yield bytesOf(line, encoding, source())
+    count += 1
   }
-  for await (const chunk of process.stdin) yield* valuesIn(chunk)
-  yield* valuesIn(Buffer.from('\n'))
 }
 
 function textIn(bytes: Uint8Array, encoding: Encoding, source: string): string {

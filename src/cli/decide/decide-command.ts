@@ -5,7 +5,7 @@ import { BadText, jsonExcerpt, parseJson, readJsonText } from '../../base/option
 import { EXIT, exitHelp } from '../exit.js'
 import { printFailure } from '../failure.js'
 import { linePrinter } from '../line-printer.js'
-import { type ConnectFlags, connectAgent } from '../operate/connect.js'
+import { connectAgent } from '../operate/connect.js'
 import {
   addAgentFlag,
   addUrlFlags,
@@ -52,11 +52,27 @@ export function decideCommand(): Command {
     })
 }
 
+/** Asks an agent what each downing strategy would do about what it sees now. Rejects with `OperatorError`. */
 async function printLive(flags: OperatorFlags, print: (line: string) => void): Promise<void> {
   const { json } = flags
-  const { now, isDue, lines } = await decideLive(flags)
-  if (!json) print(now)
-  if (json || isDue) for (const line of lines) print(json ? JSON.stringify(line) : sentence(line))
+  const client = await connectAgent(flags)
+  const { why, undecided } = (await client.explain()).downing
+  const { decisions } = await client.decisions()
+  if (!json) print(why)
+  // If no member is unreachable, there is nothing to decide.
+  if (!json && undecided.length === 0) return
+  for (const [i, { strategy, settings, ...decided }] of decisions.entries()) {
+    // The format is that of a result for a file. The configured strategy comes first.
+    const line = {
+      id: strategy,
+      decision: decisionName(decided),
+      down: decided.down.map((m) => m.nodeId),
+      evidence: decided.evidence,
+      inForce: i === 0,
+      settings,
+    }
+    print(json ? JSON.stringify(line) : sentence(line))
+  }
 }
 
 async function decideAndPrint(vectors: string, json: boolean): Promise<number> {
@@ -99,23 +115,11 @@ type Decider = (source: Readonly<Record<string, unknown>>, path: string) => Iter
  * Yields a line per vector (one node's view at one moment), and per timeline tick that downs a member. Throws
  * `BadText` for an invalid file.
  */
-export function decideFile(content: string): Generator<DecideLine> {
+export function* decideFile(content: string): Generator<DecideLine> {
   const { vectors, timelines } = readFile(content)
-  return decideEach({ vectors, timelines })
-}
-
-const DECIDERS: Readonly<Record<'vectors' | 'timelines', Decider>> = {
-  vectors: (source, path) => [decideMoment(readMoment(source, path))],
-  timelines: playTimeline,
-}
-
-function* decideEach(groups: Readonly<Record<keyof typeof DECIDERS, Iterable<unknown>>>) {
-  for (const group of ['vectors', 'timelines'] as const) {
-    let index = 0
-    for (const value of groups[group]) {
-      yield* decideOne(value, `${group}[${index++}]`, DECIDERS[group])
-    }
-  }
+  const decideVector: Decider = (source, path) => [decideMoment(readMoment(source, path))]
+  for (const [i, vector] of vectors.entries()) yield* decideOne(vector, `vectors[${i}]`, decideVector)
+  for (const [i, timeline] of timelines.entries()) yield* decideOne(timeline, `timelines[${i}]`, playTimeline)
 }
 
 function* decideOne(value: unknown, path: string, decider: Decider): Generator<DecideLine> {
@@ -132,7 +136,7 @@ function* decideOne(value: unknown, path: string, decider: Decider): Generator<D
 
 const rejectMisspelledKeys = typoCheck({ vectors: true, timelines: true })
 
-function readFile(content: string): Record<keyof typeof DECIDERS, Iterable<unknown>> {
+function readFile(content: string): Record<'vectors' | 'timelines', readonly unknown[]> {
   const parsed = parseJson(content)
   const anyList = list((item) => item)
   try {
@@ -151,39 +155,4 @@ function readFile(content: string): Record<keyof typeof DECIDERS, Iterable<unkno
 
 function faultText({ path, value, expectation }: InvalidOptionError): string {
   return `${path} is ${jsonExcerpt(value)}: expected ${expectation}`
-}
-
-// Asks an agent what each downing strategy would do about what it sees now.
-
-/** Has the same format as a result for a file. `id` is the strategy's name. */
-type LiveLine = { readonly id: string } & Answer & {
-    /** True for the configured strategy. */
-    readonly inForce: boolean
-    readonly settings: Readonly<Record<string, string | number | boolean>>
-  }
-
-interface LiveDecisions {
-  /** What the configured strategy is waiting for. */
-  readonly now: string
-  /** False if no member is unreachable, so that there is nothing to decide. */
-  readonly isDue: boolean
-  /** The configured strategy comes first. */
-  readonly lines: readonly LiveLine[]
-}
-
-/** Rejects with `OperatorError`. */
-async function decideLive(flags: ConnectFlags): Promise<LiveDecisions> {
-  const client = await connectAgent(flags)
-  const explanation = await client.explain()
-  const { decisions } = await client.decisions()
-  const { why, undecided } = explanation.downing
-  const lines = decisions.map(({ strategy, settings, ...decided }, i) => ({
-    id: strategy,
-    decision: decisionName(decided),
-    down: decided.down.map((m) => m.nodeId),
-    evidence: decided.evidence,
-    inForce: i === 0,
-    settings,
-  }))
-  return { now: why, isDue: undecided.length > 0, lines }
 }

@@ -5,7 +5,7 @@ import { inexactNumberIn, jsonSizeFault } from '../../base/options/json-text.js'
 import { decodeText } from '../../base/options/text-file.js'
 import { checkStoredEntity, type StoredEntity } from '../../cluster/entity-operator.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
-import { LineReader } from '../../operate/control-socket/line-reader.js'
+import { readLines, withFinalNewline } from '../../operate/control-socket/line-reader.js'
 import { wrongUsage } from './operator-error.js'
 
 /** Also escapes the control characters and line separators that JSON allows, for terminals and editors. */
@@ -79,20 +79,12 @@ function parse(line: string): unknown {
   }
 }
 
-function decodeLine(line: Buffer): string {
-  const fault = jsonSizeFault(line.length, 'this command')
-  if (fault !== undefined) throw new Error(fault)
-  return decodeText(line)
-}
-
 async function* linesOf(input: AsyncIterable<Buffer>): AsyncGenerator<string> {
   const { entityLineBytesMax } = CONTROL_LIMITS
-  const lines = new LineReader(entityLineBytesMax, decodeLine)
-  function* split(bytes: Buffer) {
-    lines.push(bytes)
-    for (let line = lines.next(); line !== undefined; line = lines.next()) yield line
-    if (lines.isTooLong) throw new Error(`it is longer than ${entityLineBytesMax} bytes`)
+  const tooLong = () => new Error(`it is longer than ${entityLineBytesMax} bytes`)
+  for await (const line of readLines(withFinalNewline(input), entityLineBytesMax, tooLong)) {
+    const fault = jsonSizeFault(line.length, 'this command')
+    if (fault !== undefined) throw new Error(fault)
+    yield decodeText(line)
   }
-  for await (const chunk of input) yield* split(chunk)
-  yield* split(Buffer.from('\n'))
 }

@@ -2,7 +2,7 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http'
 import type { AgentIdentity } from '../../operate/control-socket/commands.js'
 import { CONTROL_LIMITS } from '../../operate/control-socket/limits.js'
-import { LineReader } from '../../operate/control-socket/line-reader.js'
+import { readLines } from '../../operate/control-socket/line-reader.js'
 import type { RecordedBeats } from '../../operate/control-socket/recording.js'
 import { endpointOf } from '../../operate/control-socket/socket-file.js'
 import { JSON_LINES_SOCKET } from '../../wire/previous-release.js'
@@ -46,17 +46,15 @@ export class SocketClient extends AgentClient {
     const stop = new AbortController()
     const timer = setTimeout(() => stop.abort(), CONTROL_LIMITS.answerTimeoutMs)
     signal.addEventListener('abort', () => stop.abort(), { signal: stop.signal })
-    const lines = new LineReader(CONTROL_LIMITS.replyBytesMax)
+    const tooLong = () => this.connectionError(tooLongError())
     let response: IncomingMessage | undefined
     try {
       response = await this.send(path, undefined, stop.signal, 'text/event-stream')
       clearTimeout(timer)
       if (response.statusCode !== 200) await this.read(response)
-      for await (const chunk of response) {
-        lines.push(chunk as Buffer)
-        for (let line = lines.next(); line !== undefined; line = lines.next())
-          if (line.startsWith(DATA)) yield parseItem(line.slice(DATA.length))
-        if (lines.isTooLong) throw this.connectionError(tooLongError())
+      for await (const bytes of readLines(response, CONTROL_LIMITS.replyBytesMax, tooLong)) {
+        const line = bytes.toString()
+        if (line.startsWith(DATA)) yield parseItem(line.slice(DATA.length))
       }
     } catch (error) {
       if (error instanceof OperatorError) throw error

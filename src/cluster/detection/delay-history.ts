@@ -4,7 +4,8 @@
  *
  * The model sets the timeout for all peers. So the worst peer counts only as much as the second worst.
  */
-import { type Address, formatAddress, type Uid } from '../../base/address.js'
+
+import { formatAddress, type Uid } from '../../base/address.js'
 import type { Network } from '../../transport/detectors/quality/configurator.js'
 import {
   type Lateness,
@@ -12,15 +13,10 @@ import {
   RETRANSMIT_MS,
   type SeenStalls,
 } from '../../transport/detectors/quality/lateness.js'
-import type { PeerDetection } from '../../transport/transport.js'
+import type { PeerDetection, PeerStatus } from '../../transport/transport.js'
 
 /** The statistics of one monitored peer. */
-export interface Observed {
-  readonly uid: Uid
-  readonly address: Address
-  readonly rttMs: number
-  readonly detection: PeerDetection
-}
+export type Observed = Pick<PeerStatus, 'uid' | 'address' | 'rttMs' | 'detection'>
 
 /** Samples are kept for one to two generations. */
 export const GENERATION_MS = 30 * 60_000

@@ -7,7 +7,7 @@ import { NOT_ADMITTED, NOT_TRUSTED, secretsText } from '../../transport/text/sec
 import type { TransportEvent } from '../../transport/transport.js'
 import { UPGRADE_STEP } from '../../wire/previous-release.js'
 import type { EventOf } from '../events/events.js'
-import { blockersText, formingText, isJoinRefusal, joinRefusalText } from '../text/events.js'
+import { blockersText, formingText, isJoinRefusal, JOIN_REFUSALS } from '../text/events.js'
 import { ARBITER_STEP } from './arbiter-check.js'
 
 const CLOSED = '. This node is closed'
@@ -80,36 +80,15 @@ export class SeedOutcomes {
 
   /** Advice for the operator. */
   get advice(): string {
-    const seedsIn = (state: SeedState) =>
-      this.#seeds.map(formatAddress).filter((seed) => this.#stateOf(seed) === state)
-    const [answering, gone, silent] = (['answers', 'gone', 'silent'] as const).map(seedsIn) as [
-      string[],
-      string[],
-      string[],
-    ]
-    const hangingUp = seedsIn('hangsUp')
-    const unresolved = seedsIn('unresolved')
-    return [
-      ...(answering.length === 0
-        ? []
-        : [
-            `If ${answering.join(', ')} has not joined a cluster either, run \`skein found\` there to found one`,
-          ]),
-      ...(gone.length === 0 ? [] : [`No process listens at ${gone.join(', ')}: start it`]),
-      ...(silent.length === 0
-        ? []
-        : [`No response from ${silent.join(', ')}: check its host and the network`]),
-      ...(hangingUp.length === 0
-        ? []
-        : [`Check that a node listens at ${hangingUp.join(', ')}, and that all nodes have \`tls\`, or none`]),
-      ...(unresolved.length === 0
-        ? []
-        : [`Check the name server and the spelling of ${unresolved.join(', ')}`]),
-      ...(seedsIn('undialled').length === 0 ? [] : ['Raise the limit of file descriptors (ulimit -n)']),
-      ...(this.#isSeed
-        ? []
-        : ['If no seed will come back, list this node among its own seeds so that it can found a cluster']),
-    ].join('. ')
+    const steps = Object.entries(ADVICE).flatMap(([state, advise]) => {
+      const seeds = this.#seeds.map(formatAddress).filter((seed) => this.#stateOf(seed) === state)
+      return seeds.length === 0 ? [] : advise(seeds.join(', '))
+    })
+    if (!this.#isSeed)
+      steps.push(
+        'If no seed will come back, list this node among its own seeds so that it can found a cluster',
+      )
+    return steps.join('. ')
   }
 
   #stateOf(seed: string): SeedState {
@@ -128,6 +107,16 @@ export class SeedOutcomes {
       .map((seed) => `${seed}: ${this.#latestOutcomes.get(seed)?.text ?? 'no answer'}`)
       .join('; ')
   }
+}
+
+/** What to do about the seeds in each state, in the order in which it is said. */
+const ADVICE: Partial<Record<SeedState, (seeds: string) => string>> = {
+  answers: (seeds) => `If ${seeds} has not joined a cluster either, run \`skein found\` there to found one`,
+  gone: (seeds) => `No process listens at ${seeds}: start it`,
+  silent: (seeds) => `No response from ${seeds}: check its host and the network`,
+  hangsUp: (seeds) => `Check that a node listens at ${seeds}, and that all nodes have \`tls\`, or none`,
+  unresolved: (seeds) => `Check the name server and the spelling of ${seeds}`,
+  undialled: () => 'Raise the limit of file descriptors (ulimit -n)',
 }
 
 type GatedReason = Extract<TransportEvent, { type: 'gated' }>['reason']
@@ -189,20 +178,16 @@ const PREDECESSOR_NOT_REMOVED =
 function joinTimeout(attempt: JoinAttempt): SkeinError {
   const { cluster, nodeId, joinTimeoutMs, outcomes, blockers, forming } = attempt
   const what = `node ${nodeId} did not become a member of cluster ${cluster} within ${joinTimeoutMs} ms`
-  if (forming !== undefined)
-    return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}: ${formingText(forming)}${CLOSED}`, {
-      retryable: true,
-    })
-  if (attempt.isPlaceHeld === true)
-    return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${PREDECESSOR_NOT_REMOVED}${CLOSED}`, {
-      retryable: true,
-    })
+  const timeout = (text: string) =>
+    new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', text + CLOSED, { retryable: true })
+  if (forming !== undefined) return timeout(`${what}: ${formingText(forming)}`)
+  if (attempt.isPlaceHeld === true) return timeout(`${what}. ${PREDECESSOR_NOT_REMOVED}`)
   const advice = outcomes.isLockedOut ? '' : `. ${outcomes.advice}`
   const why =
     blockers.length === 0
       ? `Seeds: ${outcomes}${advice}`
       : `It was admitted, but the members did not converge: ${blockersText(blockers)}. Bring them back or down them`
-  return new SkeinError('ERR_SKEIN_JOIN_TIMEOUT', `${what}. ${why}${CLOSED}`, { retryable: true })
+  return timeout(`${what}. ${why}`)
 }
 
 /** Extracts the refusal with which the detail of a `joinRefused` ending begins. */
@@ -215,7 +200,7 @@ function joinRefused(attempt: JoinAttempt, detail: string): SkeinError {
   const { cluster, nodeId, uid, address } = attempt
   const name = refusalOf(detail)
   // The general remedy, `compatibilityCheck`, admits no node that differs in its arbiter.
-  const explanation = name === undefined || detail.includes(ARBITER_STEP) ? '' : `: ${joinRefusalText(name)}`
+  const explanation = name === undefined || detail.includes(ARBITER_STEP) ? '' : `: ${JOIN_REFUSALS[name]}`
   if (name === 'duplicateNodeId') {
     return new SkeinError(
       'ERR_SKEIN_DUPLICATE_NODE_ID',
@@ -247,12 +232,6 @@ export function setupTimeout(nodeId: string, joinTimeoutMs: number): SkeinError 
 
 /** The signal's `reason` becomes the cause. */
 export function joinAborted(nodeId: string, reason: unknown): SkeinError {
-  return new SkeinError(
-    'ERR_SKEIN_ABORTED',
-    `joining was aborted by the caller's signal; node ${nodeId} is closed`,
-    {
-      cause: reason,
-      retryable: true,
-    },
-  )
+  const text = `joining was aborted by the caller's signal; node ${nodeId} is closed`
+  return new SkeinError('ERR_SKEIN_ABORTED', text, { cause: reason, retryable: true })
 }

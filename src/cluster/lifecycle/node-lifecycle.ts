@@ -2,12 +2,14 @@
  * What one process carries from one incarnation to the next: the members that it remembers, and whether, when
  * and where it rejoins. It does no I/O. The live node (`supervisor.ts`) and the simulator both run it.
  */
+
 import type { Address } from '../../base/address.js'
 import type { ShellClock } from '../../base/time/clock.js'
 import type { ClusterEvent, ClusterState } from '../../membership/model/model.js'
 import type { LastMember, MachineSettings } from '../../membership/model/settings.js'
 import { type LastMembersStore, lastMembersOf, othersOf, withFormer } from '../founding/last-members.js'
 import { MembersMemory } from '../founding/members-memory.js'
+import type { ResolvedOptions } from '../options/member-options.js'
 import type { Ending } from './incarnation.js'
 import { type Rejoin, RejoinPolicy } from './rejoin-policy.js'
 
@@ -15,11 +17,7 @@ import { type Rejoin, RejoinPolicy } from './rejoin-policy.js'
 const BATCH_PER_MEMBER_MS = 2
 const BATCH_MAX_MS = 1000
 
-export interface LifecycleOptions {
-  readonly seeds: readonly Address[] | undefined
-  readonly minMembers: number
-  readonly rejoin: boolean
-}
+export type LifecycleOptions = Pick<ResolvedOptions, 'seeds' | 'minMembers' | 'rejoin'>
 
 export interface LifecyclePorts {
   readonly clock: ShellClock

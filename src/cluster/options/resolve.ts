@@ -1,6 +1,6 @@
 /**
  * Validates a member's options, applies defaults and records the origin of each value. It has no side
- * effects, so invalid options fail before anything starts. Defaults are checked against `rules.ts` too.
+ * effects, so invalid options fail before anything starts. Defaults must obey the rules too.
  */
 import {
   abortSignal,
@@ -164,7 +164,8 @@ export function resolveOptions(options: MemberOptions, nativeAvailable: NativePr
     signal: reader.optional('signal', abortSignal, undefined),
     logger: reader.optional('logger', logger, new DefaultLogger()),
   }
-  checkRules(resolved)
+  checkDetection(resolved)
+  checkTimeouts(resolved)
   // Called only for its check that the shared settings fit the protocol's limits.
   configurationOf(resolved)
   return { options: resolved, origins }
@@ -288,102 +289,56 @@ function readWithDerivedDefault(
 const seedList = addressList(1, CORE_LIMITS.seedsMax)
 const roleList = listOf(role, 0, CORE_LIMITS.rolesPerMemberMax, (name) => name)
 
-// Cross-option validation. Each rule names the option to change and explains the constraint.
+// Cross-option validation. Each rule names the option to change and explains the constraint. The rules receive
+// the resolved options, so explicit values are also checked against defaults.
 
-interface Rule {
-  /** The option that the error names. */
-  readonly path: string
-  readonly value: (o: ResolvedOptions) => number
-  /** Receives the resolved options, so explicit values are also checked against defaults. */
-  readonly holds: (o: ResolvedOptions) => boolean
-  readonly expectation: (o: ResolvedOptions) => string
+/** Throws `InvalidOptionError` for the first rule of failure detection that does not hold. */
+function checkDetection({ heartbeat, detection, maxLoopStallMs }: ResolvedOptions): void {
+  const { intervalMs, acceptablePauseMs, stalledAfterMs, freezeToleranceMs = 0 } = heartbeat
+  if (acceptablePauseMs < intervalMs) {
+    const expected = `at least heartbeat.intervalMs (${intervalMs}): a single lost heartbeat must not cause a suspicion`
+    throw new InvalidOptionError('heartbeat.acceptablePauseMs', acceptablePauseMs, expected)
+  }
+  if (stalledAfterMs < intervalMs) {
+    const expected = `at least heartbeat.intervalMs (${intervalMs}): the event loop is sampled once per heartbeat`
+    throw new InvalidOptionError('heartbeat.stalledAfterMs', stalledAfterMs, expected)
+  }
+  if (maxLoopStallMs <= stalledAfterMs) {
+    const expected = `more than heartbeat.stalledAfterMs (${stalledAfterMs}): a member must be reported as stalled before it becomes unreachable`
+    throw new InvalidOptionError('maxLoopStallMs', maxLoopStallMs, expected)
+  }
+  if (detection !== undefined && freezeToleranceMs > detection.targets.detectWithinMs) {
+    const expected = `at most detection.detectWithinMs (${detection.targets.detectWithinMs}): a frozen member would be detected too late. Set only one of the two`
+    throw new InvalidOptionError('heartbeat.freezeToleranceMs', freezeToleranceMs, expected)
+  }
+  if (freezeToleranceMs > maxLoopStallMs) {
+    const expected = `at most maxLoopStallMs (${maxLoopStallMs}): any stalled member becomes unreachable after that time`
+    throw new InvalidOptionError('heartbeat.freezeToleranceMs', freezeToleranceMs, expected)
+  }
 }
 
-const freezeToleranceOf = (o: ResolvedOptions): number => o.heartbeat.freezeToleranceMs ?? 0
-
-/** Ordered by subsystem: failure detection, dialling, joining, downing. */
-const RULES: readonly Rule[] = [
-  {
-    path: 'heartbeat.acceptablePauseMs',
-    value: (o) => o.heartbeat.acceptablePauseMs,
-    holds: (o) => o.heartbeat.acceptablePauseMs >= o.heartbeat.intervalMs,
-    expectation: (o) =>
-      `at least heartbeat.intervalMs (${o.heartbeat.intervalMs}): a single lost heartbeat must not cause a suspicion`,
-  },
-  {
-    path: 'heartbeat.stalledAfterMs',
-    value: (o) => o.heartbeat.stalledAfterMs,
-    holds: (o) => o.heartbeat.stalledAfterMs >= o.heartbeat.intervalMs,
-    expectation: (o) =>
-      `at least heartbeat.intervalMs (${o.heartbeat.intervalMs}): the event loop is sampled once per heartbeat`,
-  },
-  {
-    path: 'maxLoopStallMs',
-    value: (o) => o.maxLoopStallMs,
-    holds: (o) => o.maxLoopStallMs > o.heartbeat.stalledAfterMs,
-    expectation: (o) =>
-      `more than heartbeat.stalledAfterMs (${o.heartbeat.stalledAfterMs}): a member must be reported as stalled before it becomes unreachable`,
-  },
-  {
-    path: 'heartbeat.freezeToleranceMs',
-    value: freezeToleranceOf,
-    holds: (o) => o.detection === undefined || freezeToleranceOf(o) <= o.detection.targets.detectWithinMs,
-    expectation: (o) =>
-      `at most detection.detectWithinMs (${o.detection?.targets.detectWithinMs}): a frozen member would be detected too late. Set only one of the two`,
-  },
-  {
-    path: 'heartbeat.freezeToleranceMs',
-    value: freezeToleranceOf,
-    holds: (o) => freezeToleranceOf(o) <= o.maxLoopStallMs,
-    expectation: (o) =>
-      `at most maxLoopStallMs (${o.maxLoopStallMs}): any stalled member becomes unreachable after that time`,
-  },
-  {
-    path: 'dial.backoffWatchedMaxMs',
-    value: (o) => o.dial.backoffWatchedMaxMs,
-    holds: (o) => o.dial.backoffWatchedMaxMs >= o.dial.backoffMinMs,
-    expectation: (o) => `at least dial.backoffMinMs (${o.dial.backoffMinMs})`,
-  },
-  {
-    path: 'dial.backoffMaxMs',
-    value: (o) => o.dial.backoffMaxMs,
-    holds: (o) => o.dial.backoffMaxMs >= o.dial.backoffMinMs,
-    expectation: (o) => `at least dial.backoffMinMs (${o.dial.backoffMinMs})`,
-  },
-  {
-    path: 'dial.backoffMaxMs',
-    value: (o) => o.dial.backoffMaxMs,
-    holds: (o) => o.dial.backoffMaxMs >= o.dial.backoffWatchedMaxMs,
-    expectation: (o) =>
-      `at least dial.backoffWatchedMaxMs (${o.dial.backoffWatchedMaxMs}): watched peers are dialled no less often`,
-  },
-  {
-    path: 'seedNodeTimeoutMs',
-    value: (o) => o.seedNodeTimeoutMs,
-    holds: (o) => o.seedNodeTimeoutMs < o.joinTimeoutMs,
-    expectation: (o) =>
-      `less than joinTimeoutMs (${o.joinTimeoutMs}): a node would give up before its seeds may found a cluster`,
-  },
-  {
-    path: 'dial.connectTimeoutMs',
-    value: (o) => o.dial.connectTimeoutMs,
-    holds: (o) => o.dial.connectTimeoutMs < o.joinTimeoutMs || o.seeds === undefined,
-    expectation: (o) =>
-      `less than joinTimeoutMs (${o.joinTimeoutMs}): one dead seed would use up the whole time`,
-  },
-  {
-    path: 'rollCallTimeoutMs',
-    value: (o) => o.rollCallTimeoutMs,
-    holds: (o) => o.downing.stableAfterMs === 0 || o.rollCallTimeoutMs < o.downing.stableAfterMs / 2,
-    expectation: (o) =>
-      `less than half of downing.stableAfterMs (${o.downing.stableAfterMs}): a strategy must not decide before the roll call has finished`,
-  },
-]
-
-/** Throws `InvalidOptionError` for the first rule that does not hold. */
-function checkRules(options: ResolvedOptions): void {
-  for (const rule of RULES) {
-    if (!rule.holds(options))
-      throw new InvalidOptionError(rule.path, rule.value(options), rule.expectation(options))
+/** The same for the times of dialling, joining and downing. */
+function checkTimeouts(options: ResolvedOptions): void {
+  const { seeds, dial, downing, joinTimeoutMs, seedNodeTimeoutMs, rollCallTimeoutMs } = options
+  const { backoffMinMs, backoffMaxMs, backoffWatchedMaxMs } = dial
+  const atLeastMin = `at least dial.backoffMinMs (${backoffMinMs})`
+  if (backoffWatchedMaxMs < backoffMinMs)
+    throw new InvalidOptionError('dial.backoffWatchedMaxMs', backoffWatchedMaxMs, atLeastMin)
+  if (backoffMaxMs < backoffMinMs) throw new InvalidOptionError('dial.backoffMaxMs', backoffMaxMs, atLeastMin)
+  if (backoffMaxMs < backoffWatchedMaxMs) {
+    const expected = `at least dial.backoffWatchedMaxMs (${backoffWatchedMaxMs}): watched peers are dialled no less often`
+    throw new InvalidOptionError('dial.backoffMaxMs', backoffMaxMs, expected)
+  }
+  if (seedNodeTimeoutMs >= joinTimeoutMs) {
+    const expected = `less than joinTimeoutMs (${joinTimeoutMs}): a node would give up before its seeds may found a cluster`
+    throw new InvalidOptionError('seedNodeTimeoutMs', seedNodeTimeoutMs, expected)
+  }
+  if (seeds !== undefined && dial.connectTimeoutMs >= joinTimeoutMs) {
+    const expected = `less than joinTimeoutMs (${joinTimeoutMs}): one dead seed would use up the whole time`
+    throw new InvalidOptionError('dial.connectTimeoutMs', dial.connectTimeoutMs, expected)
+  }
+  if (downing.stableAfterMs !== 0 && rollCallTimeoutMs >= downing.stableAfterMs / 2) {
+    const expected = `less than half of downing.stableAfterMs (${downing.stableAfterMs}): a strategy must not decide before the roll call has finished`
+    throw new InvalidOptionError('rollCallTimeoutMs', rollCallTimeoutMs, expected)
   }
 }

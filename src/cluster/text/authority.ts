@@ -1,4 +1,5 @@
 /** The sentences about leases and quorums. Errors, events, the log and `explain()` share them. */
+import { listText } from '../../base/list-text.js'
 import type { AuthorityFacts, AuthorityWait, PendingWait } from '../diagnostics/authority-facts.js'
 import type { EventOf } from '../events/events.js'
 
@@ -13,7 +14,7 @@ function namesOf({ missing, missingCount }: Pick<AuthorityWait, 'missing' | 'mis
   const listed = missing.map(({ nodeId, address }) =>
     (nodeId ?? address) === address ? address : `${nodeId} at ${address}`,
   )
-  return listed.join(', ') + (missingCount > listed.length ? ` and ${missingCount - listed.length} more` : '')
+  return listText(listed, listed.length, missingCount)
 }
 
 /** Names only the nodes that are known to have a disk. */
@@ -39,9 +40,8 @@ export function authorityWaitText(wait: AuthorityWait, observer?: WaitObserver):
   const text = waitText(wait, self)
   if (lagging.length === 0 || wait.cause !== undefined || !WAITS_FOR_ANSWERS.includes(wait.reason))
     return text
-  const names = lagging.slice(0, 3).map((nodeId) => (nodeId === self ? 'this node' : nodeId))
-  const more = lagging.length > names.length ? ` and ${lagging.length - names.length} more` : ''
-  return `event loops lag on ${names.join(', ')}${more}, so check the CPU there first; ${text}`
+  const names = lagging.map((nodeId) => (nodeId === self ? 'this node' : nodeId))
+  return `event loops lag on ${listText(names, 3)}, so check the CPU there first; ${text}`
 }
 
 /** A node never tells its operator to check the network to that node itself, or to down it. */

@@ -4,6 +4,7 @@
  */
 
 import { type Address, formatAddress, type UniqueAddress } from '../../base/address.js'
+import { listText } from '../../base/list-text.js'
 import type { DataCenterEvent } from '../../membership/model/data-centers.js'
 import type { Blocker, ClusterEvent, JoinRefusal, QuarantineCause } from '../../membership/model/model.js'
 import type { ZoneEvent } from '../../membership/model/zones.js'
@@ -24,7 +25,7 @@ function nodesText(nodes: readonly UniqueAddress[]): string {
 }
 
 /** The cause and remedy of each join refusal. */
-const JOIN_REFUSALS: Record<JoinRefusal, string> = {
+export const JOIN_REFUSALS: Record<JoinRefusal, string> = {
   duplicateNodeId: 'a running member already has this nodeId; give each node a unique one',
   olderIncarnation: 'a newer incarnation of this node is or was a member; check the clock of its host',
   removedIncarnation: 'this incarnation was permanently removed; restart the process to join as a new one',
@@ -38,18 +39,10 @@ const JOIN_REFUSALS: Record<JoinRefusal, string> = {
   shuttingDown: 'the whole cluster is being shut down; start a new one once it has stopped',
 }
 
-export function joinRefusalText(reason: JoinRefusal): string {
-  return JOIN_REFUSALS[reason]
-}
-
-const QUARANTINE_CAUSES: Record<QuarantineCause, string> = {
+export const QUARANTINE_CAUSES: Record<QuarantineCause, string> = {
   removedAfterDown: 'it was removed after having been down',
   deathWatch: 'a death watch fired',
   operator: 'an operator requested it',
-}
-
-export function quarantineCauseText(cause: QuarantineCause): string {
-  return QUARANTINE_CAUSES[cause]
 }
 
 /** True if the termination detail from the state machine names a join refusal. */
@@ -62,9 +55,8 @@ const BLOCKERS_NAMED = 10
 
 /** Lists the members that block convergence, each with its reason. */
 export function blockersText(blockers: readonly Blocker[]): string {
-  const named = blockers.slice(0, BLOCKERS_NAMED).map((b) => `${nodeText(b)} is ${b.reason}`)
-  const others = blockers.length - named.length
-  return `${named.join(', ')}${others > 0 ? ` and ${others} more` : ''}`
+  const reasons = blockers.map((b) => `${nodeText(b)} is ${b.reason}`)
+  return listText(reasons, BLOCKERS_NAMED)
 }
 
 /** Returns the log level and message of an event. Repeated dials are at debug level, unless DNS failed. */
@@ -170,18 +162,14 @@ function refusedText(event: EventOf<'refused'>): string {
 
 /** Messages about units and their storage. */
 function workText(
-  event: Extract<
-    ShellEvent,
-    {
-      readonly type:
-        | 'storageFault'
-        | 'snapshotConflict'
-        | 'snapshotMissing'
-        | 'unitStarted'
-        | 'unitStopped'
-        | 'unitFailed'
-        | 'stateMismatch'
-    }
+  event: EventOf<
+    | 'storageFault'
+    | 'snapshotConflict'
+    | 'snapshotMissing'
+    | 'unitStarted'
+    | 'unitStopped'
+    | 'unitFailed'
+    | 'stateMismatch'
   >,
 ): EventText {
   switch (event.type) {
@@ -260,7 +248,7 @@ function clusterEventText(event: Exclude<ClusterEvent, ZoneEvent | DataCenterEve
       return info(`convergence is blocked: ${blockersText(event.by)}`)
     case 'joinRejected':
       return warn(
-        `${nodeText(event.node)} was not admitted (${event.reason}): ${joinRefusalText(event.reason)}`,
+        `${nodeText(event.node)} was not admitted (${event.reason}): ${JOIN_REFUSALS[event.reason]}`,
       )
     case 'messageDropped':
       return {
@@ -336,9 +324,7 @@ function foundingText({ heard, missing, foundsInMs }: EventOf<'foundingWaits'>):
 const ADDRESSES_NAMED = 5
 
 function addressesText(addresses: readonly Address[]): string {
-  const named = addresses.slice(0, ADDRESSES_NAMED).map(formatAddress).join(', ')
-  const others = addresses.length - ADDRESSES_NAMED
-  return others > 0 ? `${named} and ${others} more` : named
+  return listText(addresses.map(formatAddress), ADDRESSES_NAMED)
 }
 
 type HealthEvent = Extract<

@@ -1,5 +1,7 @@
 /** Writes the `why` sentences of `explain()`: what each fact means, and what an operator can do. */
+
 import type { Uid } from '../../base/address.js'
+import { listText } from '../../base/list-text.js'
 import type { Blocker } from '../../membership/model/model.js'
 import type {
   AdmissionFacts,
@@ -13,7 +15,7 @@ import type {
   QuarantineFacts,
 } from '../../membership/view/explain.js'
 import { durationText } from './duration.js'
-import { nodeText, quarantineCauseText } from './events.js'
+import { nodeText, QUARANTINE_CAUSES } from './events.js'
 
 /** A sentence names this many members and counts the rest. */
 const NAMES_MAX = 5
@@ -61,7 +63,7 @@ export class ExplainText {
 
   leadership({ leader, skipped }: LeaderFacts): string {
     const passed = skipped.map(({ uid, reason }) => `${this.#name(uid)} (${reason})`)
-    const skippedNote = passed.length === 0 ? '' : `; skipped: ${truncatedList(passed)}`
+    const skippedNote = passed.length === 0 ? '' : `; skipped: ${listText(passed, NAMES_MAX)}`
     if (leader === undefined) return `no member is eligible to lead${skippedNote}`
     return `${this.#name(leader)} leads as the eligible member with the lowest address${skippedNote}`
   }
@@ -113,7 +115,7 @@ export class ExplainText {
 
   quarantined({ reason, returnedAs, uid, nodeId }: QuarantineFacts): string {
     const outcome = returnedAs === undefined ? this.#returnOf(uid, nodeId) : `it is back as uid ${returnedAs}`
-    return `${quarantineCauseText(reason)}; ${outcome}`
+    return `${QUARANTINE_CAUSES[reason]}; ${outcome}`
   }
 
   /** A node that has already restarted needs no remedy. */
@@ -160,15 +162,11 @@ export class ExplainText {
 
   #nameList(uids: readonly Uid[]): string {
     const index = (uid: Uid): number => this.#names.get(uid)?.index ?? Number.POSITIVE_INFINITY
-    return truncatedList(uids.toSorted((a, b) => index(a) - index(b)).map((uid) => this.#name(uid)))
+    const names = uids.toSorted((a, b) => index(a) - index(b)).map((uid) => this.#name(uid))
+    return listText(names, NAMES_MAX)
   }
 
   #name(uid: Uid): string {
     return this.#names.get(uid)?.nodeId ?? `uid ${uid}`
   }
-}
-
-function truncatedList(names: readonly string[]): string {
-  const named = names.slice(0, NAMES_MAX).join(', ')
-  return names.length <= NAMES_MAX ? named : `${named} and ${names.length - NAMES_MAX} more`
 }

@@ -31,14 +31,18 @@ export interface BootstrapExplanation {
   }[]
 }
 
-export interface BootstrapParts {
-  readonly cluster: string
+/** What a node needs to probe contact points, during and after its bootstrap. */
+export interface ProbeParts {
   readonly self: UniqueAddress
-  /** This node's own contact point. */
+  /** This node's own contact point. Its port is the default for discovered hosts. */
   readonly contactPoint: Address
   readonly credentials?: Credentials
   readonly clock: ShellClock
   readonly random: () => number
+}
+
+export interface BootstrapParts extends ProbeParts {
+  readonly cluster: string
   /** The nodeIds of the members of this node's last cluster. */
   readonly remembered?: readonly string[]
   readonly discovered: (discovered: Discovered) => void

@@ -2,24 +2,18 @@
 import { createSecureContext, type SecureContext, type SecureContextOptions } from 'node:tls'
 
 export class Credentials {
-  /** Tried in order until one is accepted. */
-  readonly tokens: readonly string[]
-  /** Whether a node that uses TLS falls back to plain HTTP for a contact point that does not. */
-  readonly allowsPlainHttp: boolean
-  #context: SecureContext | undefined
+  /** Undefined without TLS. Only `trust` sets it. */
+  context: SecureContext | undefined
 
-  constructor(tokens: readonly string[] = [], allowsPlainHttp = false) {
-    this.tokens = tokens
-    this.allowsPlainHttp = allowsPlainHttp
-  }
-
-  /** Undefined without TLS. */
-  get context(): SecureContext | undefined {
-    return this.#context
-  }
+  constructor(
+    /** Tried in order until one is accepted. */
+    readonly tokens: readonly string[] = [],
+    /** Whether a node that uses TLS falls back to plain HTTP for a contact point that does not. */
+    readonly allowsPlainHttp = false,
+  ) {}
 
   /** Applies to new connections. */
   trust({ ca, crl }: SecureContextOptions): void {
-    this.#context = createSecureContext({ ca, crl })
+    this.context = createSecureContext({ ca, crl })
   }
 }

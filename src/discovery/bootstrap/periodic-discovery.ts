@@ -5,26 +5,20 @@
  * then count as gone (A7b).
  */
 
-import { type Address, formatAddress, sameAddress, type Uid, type UniqueAddress } from '../../base/address.js'
-import { OneTimer, type ShellClock } from '../../base/time/clock.js'
+import { type Address, formatAddress, sameAddress, type Uid } from '../../base/address.js'
+import { OneTimer } from '../../base/time/clock.js'
 import type { ClusterState, DiscoveredNode } from '../../membership/model/model.js'
 import type { Discovery } from '../discovery.js'
+import type { ProbeParts } from './bootstrap.js'
 import { askerText, type ContactAnswer, incarnationsIn } from './contact.js'
 import { ContactClient } from './contact-client.js'
-import type { Credentials } from './credentials.js'
 import { BOOTSTRAP_LIMITS } from './limits.js'
 import { lookUpInTime } from './lookup.js'
 
-export interface PeriodicDiscoveryParts {
+export interface PeriodicDiscoveryParts extends ProbeParts {
   readonly discovery: Discovery
-  readonly self: UniqueAddress
-  /** This node's contact point. Its port is the default for discovered hosts. */
-  readonly contactPoint: Address
   readonly lookupIntervalMs: number
   readonly probeTimeoutMs: number
-  readonly credentials?: Credentials
-  readonly clock: ShellClock
-  readonly random: () => number
   readonly state: () => ClusterState
   /** Members of another cluster of this name. */
   readonly found: (members: readonly Address[], incarnations: readonly DiscoveredNode[]) => void

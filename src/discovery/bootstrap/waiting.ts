@@ -1,5 +1,7 @@
 /** What a bootstrap waits for, as data and as a message for operators. */
+
 import { type Address, formatAddress } from '../../base/address.js'
+import { listText } from '../../base/list-text.js'
 
 export type Waiting =
   /** The latest lookup failed. */
@@ -47,15 +49,11 @@ export function waitingText(waiting: Waiting): string {
     case 'cluster':
       return 'no contact point belongs to a cluster, and newClusterEnabled is false on all that respond: start a node with it enabled'
     case 'lastMembers':
-      return `waiting for members of the last cluster; missing: ${listText(waiting.missing)}. If they are permanently gone, run \`skein found\``
+      return `waiting for members of the last cluster; missing: ${listText(waiting.missing, NAMED_MAX)}. If they are permanently gone, run \`skein found\``
   }
 }
 
 function silentText(silent: readonly SilentPoint[]): string {
-  return listText(silent.map(({ address, fault }) => `${formatAddress(address)} (${fault})`))
-}
-
-function listText(items: readonly string[]): string {
-  const more = items.length > NAMED_MAX ? ` and ${items.length - NAMED_MAX} more` : ''
-  return `${items.slice(0, NAMED_MAX).join(', ')}${more}`
+  const faults = silent.map(({ address, fault }) => `${formatAddress(address)} (${fault})`)
+  return listText(faults, NAMED_MAX)
 }

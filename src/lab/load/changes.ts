@@ -5,10 +5,8 @@ import { LiveFailure } from '../live/live-failure.js'
 import type { LoadHost } from './load-cluster.js'
 import { allUp, type LoadTest } from './load-test.js'
 import type { ViewResult } from './result.js'
-import type { Scenario } from './scenarios.js'
+import type { Of, Scenario } from './scenarios.js'
 import { PARTNERS_AT } from './work/built-in-flows.js'
-
-type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
 
 /** Starts the nodes of `hosts`. Convergence is timed from the last start. */
 export function start(test: LoadTest, hosts: readonly LoadHost[]): Promise<ViewResult> {

@@ -2,6 +2,7 @@
  * Load scenarios that inject faults: crashes, process pauses, partitions and packet loss. The victims are the
  * processes that `layout.ts` reserves for a fault, because a signal affects all nodes of a process.
  */
+
 import type { Uid } from '../../base/address.js'
 import { expiryMs } from '../../services/authority/protocol/timing.js'
 import { LiveFailure } from '../live/live-failure.js'
@@ -11,9 +12,7 @@ import { type ActionOutcome, allUp, type LoadTest } from './load-test.js'
 import { withLaterPhases } from './measure.js'
 import type { Expectation } from './observer.js'
 import type { ViewResult } from './result.js'
-import type { Scenario } from './scenarios.js'
-
-type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
+import type { Of, Scenario } from './scenarios.js'
 
 /** As in the Lifeguard experiments: paused for 3 to 8 s, then running for 0.5 s. */
 export const FLAP = { stillMinMs: 3000, stillMaxMs: 8000, awakeMs: 500 }

@@ -11,13 +11,7 @@ import type { ShellEvent } from '../../cluster/events/events.js'
 import type { Member } from '../../membership/model/model.js'
 
 /** Summarises a view. Digests do not depend on the order of changes. */
-export interface ViewSize {
-  readonly up: number
-  readonly unreachable: number
-  readonly digest: number
-  /** The digest of the members that are up and reachable. */
-  readonly reachedDigest: number
-}
+type ViewSize = Readonly<Pick<NodeView, 'up' | 'unreachable' | 'digest' | 'reachedDigest'>>
 
 /** The view that the nodes of one process should converge to. */
 export interface Expectation {
@@ -105,6 +99,7 @@ interface NodeView {
   changedMs: number
   /** The number of members that are up and reachable. */
   reached: number
+  /** Their digest. */
   reachedDigest: number
   /** The value of `reachedDigest` at the last evaluation. */
   settledDigest: number

@@ -1,11 +1,10 @@
 /** Load scenarios that starve the nodes of CPU. No member should become unreachable. */
+
 import { withCpuHogs } from '../live/cpu-hogs.js'
 import { CpuQuota } from '../live/cpu-quota.js'
 import { allUp, type LoadTest } from './load-test.js'
 import type { ViewResult } from './result.js'
-import type { Scenario } from './scenarios.js'
-
-type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
+import type { Of } from './scenarios.js'
 
 /** How long the idle CPU use is measured before a quota applies. */
 export const NEED_MS = 10_000

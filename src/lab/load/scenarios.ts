@@ -36,6 +36,8 @@ type Action =
   | { readonly kind: 'traffic'; readonly perSecond: number; readonly forMs: number }
   | { readonly kind: 'leave'; readonly count: number }
 
+export type Of<K extends Scenario['kind']> = Extract<Scenario, { kind: K }>
+
 export interface NamedScenario {
   /** The scenario as written on the command line. */
   readonly name: string

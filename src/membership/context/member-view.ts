@@ -1,5 +1,6 @@
 /** Builds the `Member` objects that users see. */
 
+import { compareAddress } from '../../base/address.js'
 import type { Handled } from '../model/handled.js'
 import type { Member, MemberEntry } from '../model/model.js'
 import { shownStatus } from '../state/member-status.js'
@@ -61,4 +62,8 @@ function viewOf(entry: ShownEntry, { state, publishedStatus }: ReadonlyContext):
     reachability: publishedStatus.get(entry.uid) ?? 'reachable',
     ...entry.site,
   }
+}
+
+export function byAddress(a: Member, b: Member): number {
+  return compareAddress(a.address, b.address) || (a.uid < b.uid ? -1 : 1)
 }

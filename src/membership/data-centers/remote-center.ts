@@ -3,10 +3,10 @@
  * chosen by rendezvous hashing to spread the load. If the source is lost, it tries other members a few at a
  * time. The centre becomes unreachable only if none answers in time.
  */
-import { compareAddress, type Uid, type UniqueAddress } from '../../base/address.js'
+import type { Uid, UniqueAddress } from '../../base/address.js'
 import { mix, ringPosition } from '../../base/hash.js'
 import { type EffectContext, earliest } from '../context/context.js'
-import type { ShownEntry } from '../context/member-view.js'
+import { byAddress, type ShownEntry } from '../context/member-view.js'
 import type { DataCenter, RemovedMember } from '../model/data-centers.js'
 import { EMPTY_DELTA } from '../model/entry-factories.js'
 import { CORE_LIMITS } from '../model/limits.js'
@@ -323,8 +323,4 @@ class RemoteMembers {
       ...site,
     }
   }
-}
-
-function byAddress(a: Member, b: Member): number {
-  return compareAddress(a.address, b.address) || (a.uid < b.uid ? -1 : 1)
 }

@@ -15,6 +15,7 @@ import { half, VectorDigest } from '../../base/hash.js'
 import { deltaOf } from '../model/entry-factories.js'
 import { memoized } from '../model/memoized.js'
 import type { Delta, Digest, MemberEntry } from '../model/model.js'
+import { sameView } from '../quorum/view-digest.js'
 import { compareMemberEntries } from '../state/entry-order.js'
 import type { ReplicatedState } from '../state/replicated-state.js'
 
@@ -66,7 +67,7 @@ export class CommittedSummary {
     const cache = delta.members.length === 0 ? expansions(this.state.counted().entries) : undefined
     const expanded = cache?.get(settledTo.upNumber) ?? this.upTo(settledTo.upNumber, delta.members)
     const { uids, digest: expected } = expanded
-    if (!isSame(expected, settledTo.digest)) return undefined
+    if (!sameView(expected, settledTo.digest)) return undefined
     cache?.set(settledTo.upNumber, expanded)
     const all = settled.length === 0 ? uids : [...new Set([...uids, ...settled])]
     return deltaOf(delta, { settled: all }, delta)
@@ -75,7 +76,7 @@ export class CommittedSummary {
   private matchesLocal(expected: Digest): boolean {
     if (this.state.committed.size <= LISTED_MAX) return false
     const { isContiguous, hasUnnumbered, digest } = this.localSummary()
-    return isContiguous && !hasUnnumbered && isSame(digest, expected)
+    return isContiguous && !hasUnnumbered && sameView(digest, expected)
   }
 
   private localSummary(): LocalSummary {
@@ -124,10 +125,6 @@ export class CommittedSummary {
     for (const added of incoming.values()) count(added)
     return { upNumber, uids, digest: digestOf(uids) }
   }
-}
-
-function isSame(a: Digest, b: Digest): boolean {
-  return a.high === b.high && a.low === b.low
 }
 
 function digestOf(uids: readonly Uid[]): Digest {

@@ -23,10 +23,6 @@ export class Quarantine {
     return this.nodes.has(uid)
   }
 
-  causeOf(uid: Uid): QuarantineCause | undefined {
-    return this.nodes.get(uid)?.reason
-  }
-
   /** Returns the quarantined nodes in uid order; the same array until it changes. */
   all(): readonly QuarantinedNode[] {
     this.list ??= [...this.nodes.values()].sort((a, b) => (a.uid < b.uid ? -1 : 1))

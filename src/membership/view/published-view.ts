@@ -3,10 +3,10 @@
  * Events have a fixed order: removals, other membership changes, reachability, leaders, shutdown, links,
  * zones, convergence.
  */
-import { compareAddress, type Uid } from '../../base/address.js'
+import type { Uid } from '../../base/address.js'
 import { SlotMap } from '../collections/slot-map.js'
 import { type Context, earliest, type ReadonlyContext } from '../context/context.js'
-import { memberView } from '../context/member-view.js'
+import { byAddress, memberView } from '../context/member-view.js'
 import { shutdownPhase } from '../convergence/cluster-shutdown.js'
 import type { Epochs } from '../convergence/epochs.js'
 import type { SelfFence } from '../fencing/self-fence.js'
@@ -458,8 +458,4 @@ function memberListsOf(inUidOrder: readonly Member[]): MemberLists {
   if (members.length <= UNSHARED_MEMBERS_MAX) return lists
   if (recent.unshift({ inUidOrder: [...inUidOrder], lists }) > RECENT_MAX) recent.pop()
   return lists
-}
-
-function byAddress(a: Member, b: Member): number {
-  return compareAddress(a.address, b.address) || (a.uid < b.uid ? -1 : 1)
 }

@@ -2,13 +2,13 @@
 
 import { X509Certificate } from 'node:crypto'
 import { lookup } from 'node:dns/promises'
-import { once } from 'node:events'
 import { type Address, formatAddress } from '../../base/address.js'
 import { SkeinError } from '../../base/errors.js'
 import { abortSignal, address, addressList, isUnspecified, text } from '../../base/options/checks.js'
 import { namesOf, Reader } from '../../base/options/reader.js'
 import { forgetAbort, whenAborted } from '../../base/options/signals.js'
 import type { AddressInput, AddressListInput } from '../../base/options/types.js'
+import { addressTowards } from '../../base/platform/route.js'
 import { systemClock } from '../../base/time/clock.js'
 import { SeedOutcomes } from '../../cluster/lifecycle/join-failure.js'
 import { systemSources } from '../../cluster/lifecycle/sources.js'
@@ -168,20 +168,10 @@ async function ownAddresses(
 
 // Chooses the default listen and advertised hosts of a client.
 
-/** Returns the local address that routes to a contact. Connecting a UDP socket sends no packet. */
+/** Returns the local address that routes to a contact. */
 async function hostTowards(contacts: readonly Address[]): Promise<string> {
-  const { createSocket } = await import('node:dgram')
-  const towards = async ({ host, port }: Address) => {
-    const { address, family } = await lookup(host)
-    const socket = createSocket(family === 6 ? 'udp6' : 'udp4')
-    try {
-      socket.connect(port, address)
-      await once(socket, 'connect')
-      return socket.address().address
-    } finally {
-      socket.close()
-    }
-  }
+  const towards = async ({ host, port }: Address) =>
+    addressTowards({ host: (await lookup(host)).address, port })
   return Promise.any(contacts.map(towards)).catch(({ errors }: AggregateError) => {
     const why = `there is no route to any contact (${errors.map(textOf).join('; ')}). Nothing was started`
     throw new SkeinError('ERR_SKEIN_UNREACHABLE', why, { retryable: true })

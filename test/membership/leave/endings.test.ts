@@ -111,11 +111,7 @@ it('quarantines with the first reason, never itself, and until the tombstone is 
   s.remove(4, 'left')
   expect(all()).toEqual(['n2 removedAfterDown', 'n3 operator'])
   s.forget(2)
-  expect([all(), quarantine.has(uid(2)), quarantine.causeOf(uid(3))]).toEqual([
-    ['n3 operator'],
-    false,
-    'operator',
-  ])
+  expect([all(), quarantine.has(uid(2))]).toEqual([['n3 operator'], false])
 })
 
 it('dials any incarnation once the requester that named one has released the address', () => {

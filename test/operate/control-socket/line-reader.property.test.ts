@@ -1,29 +1,30 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { LineReader } from '../../../src/operate/control-socket/line-reader.js'
+import { readLines } from '../../../src/operate/control-socket/line-reader.js'
 
 /** All lines of these pieces, as a reader takes them. */
-function read(pieces: readonly Uint8Array[], lineBytesMax: number): { lines: string[]; tooLong: boolean } {
-  const reader = new LineReader(lineBytesMax)
+async function read(pieces: readonly Buffer[], lineBytesMax: number) {
   const lines: string[] = []
-  for (const piece of pieces) {
-    reader.push(Buffer.from(piece))
-    for (let line = reader.next(); line !== undefined; line = reader.next()) lines.push(line)
+  const tooLong = new Error('too long')
+  try {
+    for await (const line of readLines(pieces, lineBytesMax, () => tooLong)) lines.push(line.toString())
+  } catch (error) {
+    return { lines, tooLong: error === tooLong }
   }
-  return { lines, tooLong: reader.isTooLong }
+  return { lines, tooLong: false }
 }
 
-it('lines do not depend on chunk boundaries, up to the first that is too long', () => {
+it('lines do not depend on chunk boundaries, up to the first that is too long', async () => {
   const text = fc.string({ unit: fc.constantFrom('a', 'é', '🪿', '"', '\n'), maxLength: 60 })
-  fc.assert(
-    fc.property(text, fc.array(fc.nat(80)), fc.nat(12), (content, cuts, lineBytesMax) => {
-      const bytes = new TextEncoder().encode(content)
+  await fc.assert(
+    fc.asyncProperty(text, fc.array(fc.nat(80)), fc.nat(12), async (content, cuts, lineBytesMax) => {
+      const bytes = Buffer.from(content)
       const at = [0, ...cuts.filter((cut) => cut < bytes.length).sort((a, b) => a - b), bytes.length]
       const pieces = at.slice(1).map((end, i) => bytes.subarray(at[i], end))
       const parts = content.split('\n')
       const long = parts.findIndex((part) => Buffer.byteLength(part) > lineBytesMax)
       const expected = long === -1 ? parts.slice(0, -1) : parts.slice(0, long)
-      expect(read(pieces, lineBytesMax)).toEqual({ lines: expected, tooLong: long !== -1 })
+      expect(await read(pieces, lineBytesMax)).toEqual({ lines: expected, tooLong: long !== -1 })
     }),
   )
 })

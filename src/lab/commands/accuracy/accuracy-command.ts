@@ -32,17 +32,13 @@ import { type AccuracyOutput, accuracy } from './accuracy.js'
 import { jobsOf } from './jobs.js'
 import { detectorNames } from './run-job.js'
 
-interface AccuracyFlags {
+interface AccuracyFlags extends Omit<AccuracyOutput, 'origin'> {
   readonly quick: boolean
   readonly scenarios?: readonly (ScenarioId | CustomScenario)[]
   readonly engines?: readonly EngineName[]
   readonly detectors?: readonly string[]
   readonly seed: number
   readonly repeat: number
-  readonly json: boolean
-  readonly details: boolean
-  readonly csv?: string
-  readonly report?: string
   readonly list?: boolean
 }
 
@@ -264,15 +260,11 @@ async function take(
   }
 }
 
-interface ReplayFlags {
+interface ReplayFlags extends Pick<AccuracyFlags, 'detectors' | 'json' | 'csv' | 'report'> {
   readonly trace: string
-  readonly detectors?: readonly string[]
   readonly allowTruncated: boolean
   readonly oneClock: boolean
   readonly zeroRtt?: ZeroMeaning
-  readonly json: boolean
-  readonly csv?: string
-  readonly report?: string
 }
 
 /** Defines `skein accuracy replay`, which runs detectors on a trace of the user's network. */

@@ -89,6 +89,7 @@ interface SimulateFlags {
   readonly duration: number
   readonly set: Readonly<Record<string, unknown>>
   readonly plan?: string
+  /** The path of the SVG diagram to write. */
   readonly diagram?: string
   readonly shrink: boolean
   readonly json: boolean
@@ -284,13 +285,8 @@ interface Plans {
   replay(plan: Plan): string
 }
 
-interface SimulateOptions {
-  readonly json: boolean
-  readonly verbose: boolean
+interface SimulateOptions extends Pick<SimulateFlags, 'json' | 'verbose' | 'shrink' | 'diagram'> {
   readonly workers: number
-  readonly shrink: boolean
-  /** The path of the SVG diagram to write. */
-  readonly diagram?: string
 }
 
 /** Resolves with the exit code. A signal stops the search and prints partial results. */

@@ -1,10 +1,10 @@
 /** The agent on a load test host. It joins one coordinator and runs node processes for it. */
-import { createSocket } from 'node:dgram'
+
 import { lookup } from 'node:dns/promises'
-import { once } from 'node:events'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type Address, formatAddress, type Uid } from '../../../base/address.js'
 import { SkeinError } from '../../../base/errors.js'
+import { addressTowards } from '../../../base/platform/route.js'
 import { Deferred } from '../../../base/time/deferred.js'
 import { json } from '../../../messaging/bytes.js'
 import type { MessageTransport } from '../../../messaging/message-transport.js'
@@ -206,17 +206,5 @@ class HostAgent {
     this.own = undefined
     this.filter.clear()
     await own?.close()
-  }
-}
-
-/** Finds the local address of the route to a host. Connecting a UDP socket sends nothing. */
-async function addressTowards({ host, port }: Address): Promise<string> {
-  const socket = createSocket(host.includes(':') ? 'udp6' : 'udp4')
-  try {
-    socket.connect(port, host)
-    await once(socket, 'connect')
-    return socket.address().address
-  } finally {
-    socket.close()
   }
 }

@@ -1,6 +1,7 @@
 /** Counts cores once when several hosts, such as containers or network namespaces, share a machine. */
-import { readFileSync } from 'node:fs'
+
 import { cpus, hostname } from 'node:os'
+import { bootId } from '../../../base/platform/host-clock.js'
 import type { Capacity } from '../capacity.js'
 
 /** The machine on which a host runs. */
@@ -31,9 +32,5 @@ export function byMachine(
 
 /** Identifies the kernel, which containers share although their host names differ. */
 function kernelId(): string {
-  try {
-    return readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim()
-  } catch {
-    return hostname()
-  }
+  return bootId() || hostname()
 }

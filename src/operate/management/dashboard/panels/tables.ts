@@ -42,11 +42,7 @@ export function membersTable({ view, focus }: Pick<PageState, 'view' | 'focus'>)
       { heading: 'Address', cell: (m) => formatAddress(m.address), key: (m) => formatAddress(m.address) },
       { heading: 'Roles', cell: (m) => m.roles.join(', '), key: (m) => m.roles.join() },
     ],
-    {
-      id: ({ uid }) => uid,
-      isSelected: ({ uid }) => uid === focus.selected,
-      select: ({ uid }) => focus.select(uid),
-    },
+    focus,
   )
   return {
     element: table.element,
@@ -94,11 +90,7 @@ export function linksTable({ view, focus }: Pick<PageState, 'view' | 'focus'>): 
       },
       { heading: 'Queued', isNumber: true, cell: (p) => `${p.outboxBytes} B`, key: (p) => p.outboxBytes },
     ],
-    {
-      id: ({ uid }) => uid,
-      isSelected: ({ uid }) => uid === focus.selected,
-      select: ({ uid }) => focus.select(uid),
-    },
+    focus,
   )
   const note = element(
     'p',
@@ -119,22 +111,15 @@ interface TableColumn<T> {
   key(row: T): number | string
 }
 
-interface TableRows<T> {
-  /** A unique key. */
-  id(row: T): string
-  isSelected(row: T): boolean
-  select(row: T): void
-}
-
 /** Must match dashboard.css. */
 const ROW_HEIGHT = 26
 const OVERSCAN_ROWS = 8
 
 /** A sortable table that renders only its visible rows. */
-class VirtualTable<T> {
+class VirtualTable<T extends Pick<Member, 'uid'>> {
   readonly element: HTMLElement
   readonly #columns: readonly TableColumn<T>[]
-  readonly #rows: TableRows<T>
+  readonly #focus: PageState['focus']
   readonly #table = element('table')
   readonly #body = element('tbody')
   readonly #headings: readonly HTMLElement[]
@@ -146,9 +131,9 @@ class VirtualTable<T> {
   #version = ''
   #revealed: string | undefined
 
-  constructor(caption: string, columns: readonly TableColumn<T>[], rows: TableRows<T>) {
+  constructor(caption: string, columns: readonly TableColumn<T>[], focus: PageState['focus']) {
     this.#columns = columns
-    this.#rows = rows
+    this.#focus = focus
     this.#headings = columns.map((column) => {
       const button = element('button', { type: 'button' }, column.heading)
       button.addEventListener('click', () => this.#sortBy(column))
@@ -174,8 +159,8 @@ class VirtualTable<T> {
 
   /** Scrolls a newly selected row into view. */
   #reveal(): void {
-    const at = this.#ordered.findIndex((row) => this.#rows.isSelected(row))
-    const id = at === -1 ? undefined : this.#rows.id(this.#ordered[at]!)
+    const at = this.#ordered.findIndex(({ uid }) => uid === this.#focus.selected)
+    const id = this.#ordered[at]?.uid
     if (id === this.#revealed) return
     this.#revealed = id
     const { scrollTop, clientHeight } = this.element
@@ -217,10 +202,10 @@ class VirtualTable<T> {
 
   #line(row: T, ariaRowIndex: number): HTMLElement {
     const cells = this.#columns.map((column) => element('td', { class: kindOf(column) }, column.cell(row)))
-    const kind = this.#rows.isSelected(row) ? 'selected' : undefined
+    const kind = row.uid === this.#focus.selected ? 'selected' : undefined
     const line = element('tr', { 'aria-rowindex': String(ariaRowIndex), class: kind }, ...cells)
-    line.dataset['id'] = this.#rows.id(row)
-    line.addEventListener('click', () => this.#rows.select(row))
+    line.dataset['id'] = row.uid
+    line.addEventListener('click', () => this.#focus.select(row.uid))
     return line
   }
 }
