@@ -31,13 +31,10 @@ interface Watcher {
 
 /** Combines all watchers of a node into one watch in the core. The smallest `failAfterMs` applies. */
 export class DeathWatches {
-  readonly #submit: (input: Input) => void
   readonly #watchers = new Map<Uid, Set<Watcher>>()
   readonly #nodes = new Map<Uid, UniqueAddress>()
 
-  constructor(submit: (input: Input) => void) {
-    this.#submit = submit
-  }
+  constructor(private readonly submit: (input: Input) => void) {}
 
   open({ uid, nodeId, address }: UniqueAddress, failAfterMs: number | undefined): DeathWatchHandle {
     this.#nodes.set(uid, { uid, nodeId, address })
@@ -87,11 +84,11 @@ export class DeathWatches {
     if (watchers.length === 0) {
       this.#watchers.delete(uid)
       this.#nodes.delete(uid)
-      this.#submit({ type: 'unwatchDeath', uid })
+      this.submit({ type: 'unwatchDeath', uid })
       return
     }
     const timeouts = watchers.flatMap(({ failAfterMs }) => failAfterMs ?? [])
     const failAfterMs = timeouts.length === 0 ? undefined : Math.min(...timeouts)
-    this.#submit({ type: 'watchDeath', uid, failAfterMs })
+    this.submit({ type: 'watchDeath', uid, failAfterMs })
   }
 }

@@ -61,7 +61,6 @@ async function pollExplanation(client: AgentClient, page: LivePage, signal: Abor
 }
 
 class LivePage {
-  readonly #print: (line: string) => void
   readonly #screen = new LiveScreen(process.stdout)
   readonly #keyboard: Keyboard
   readonly #paint = painter(wantsColours(process.stdout))
@@ -71,8 +70,7 @@ class LivePage {
   #settings = DEFAULT_SETTINGS
   #isOpen = true
 
-  constructor(print: (line: string) => void) {
-    this.#print = print
+  constructor(private readonly print: (line: string) => void) {
     this.#keyboard = new Keyboard(process.stdin, {
       key: (key) => this.#press(key),
       interrupt: () => this.#quit(),
@@ -114,7 +112,7 @@ class LivePage {
     const { view } = this.#seen
     if (view === undefined) return
     const space = { width: process.stdout.columns, height: process.stdout.rows - 1 }
-    for (const line of membersLines(view, space, this.#paint, wallClockMs())) this.#print(line)
+    for (const line of membersLines(view, space, this.#paint, wallClockMs())) this.print(line)
   }
 
   readonly #draw = (): void => {

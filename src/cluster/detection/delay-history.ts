@@ -74,7 +74,6 @@ interface Moments {
 const SMOOTHING_WEIGHT = 0.1
 
 export class DelayHistory {
-  readonly #beatsMin: number
   #generation: Generation | undefined
   #previousGeneration: Generation | undefined
   #lastReadings = new Map<Uid, PeerDetection>()
@@ -83,9 +82,7 @@ export class DelayHistory {
   #moments: Moments | undefined
 
   /** A peer's mean and deviation count only after `beatsMin` heartbeats under the current settings. */
-  constructor(beatsMin: number) {
-    this.#beatsMin = beatsMin
-  }
+  constructor(private readonly beatsMin: number) {}
 
   /** Adds the observations since the previous call. */
   note(peers: readonly Observed[], times: BeatTimes, nowMs: number): void {
@@ -130,7 +127,7 @@ export class DelayHistory {
    */
   #noteMoments(peers: readonly Observed[]): void {
     const warmedUp = peers
-      .filter(({ uid, detection }) => detection.beats - (this.#beatsAtRetune.get(uid) ?? 0) >= this.#beatsMin)
+      .filter(({ uid, detection }) => detection.beats - (this.#beatsAtRetune.get(uid) ?? 0) >= this.beatsMin)
       .map(({ detection }) => detection)
     if (warmedUp.length === 0) return
     const mean = (of: (detection: PeerDetection) => number) =>

@@ -36,7 +36,6 @@ export interface Tuning {
 }
 
 export class DetectionTuner {
-  readonly #targets: DetectionTargets
   /** The nearest feasible value of each target, from the latest measurement. */
   nearest: Partial<DetectionTargets> = {}
   /** The feasibility that was last reported. */
@@ -46,18 +45,16 @@ export class DetectionTuner {
   readonly #feasibilityDiffers = new Debounce()
 
   constructor(
-    targets: DetectionTargets,
+    private readonly targets: DetectionTargets,
     public setting: DetectionSetting,
-  ) {
-    this.#targets = targets
-  }
+  ) {}
 
   tune(network: Network, terms: Terms, nowMs: number): Tuning {
-    const configuration = configure(this.#targets, network, terms)
+    const configuration = configure(this.targets, network, terms)
     this.nearest = configuration.feasible ? {} : configuration.nearest
     const { detectWithinMs = Number.POSITIVE_INFINITY } = this.nearest
     const feasible =
-      configuration.feasible || detectWithinMs <= DETECTION_TIME_TOLERANCE * this.#targets.detectWithinMs
+      configuration.feasible || detectWithinMs <= DETECTION_TIME_TOLERANCE * this.targets.detectWithinMs
     const hasFlipped = this.#feasibilityDiffers.holds(feasible !== this.feasible, nowMs, VERDICT_AFTER_MS)
     if (hasFlipped) this.feasible = feasible
     this.setting = reevaluate(this.setting, network, terms)
@@ -70,9 +67,9 @@ export class DetectionTuner {
     const differs = !isSame(best, this.setting)
     // Allow slower detection only while the targets are infeasible.
     const detectWithinMs = this.feasible
-      ? DETECTION_TIME_TOLERANCE * this.#targets.detectWithinMs
+      ? DETECTION_TIME_TOLERANCE * this.targets.detectWithinMs
       : Number.POSITIVE_INFINITY
-    const breaks = !keeps(this.setting, { ...this.#targets, detectWithinMs })
+    const breaks = !keeps(this.setting, { ...this.targets, detectWithinMs })
     const urgent = this.#missesTargets.holds(differs && breaks, nowMs, REPAIR_AFTER_MS)
     const useful = this.#isSuboptimal.holds(differs && !breaks, nowMs, RELAX_AFTER_MS)
     if (!urgent && !useful && !(isReported && differs)) return false
@@ -82,11 +79,11 @@ export class DetectionTuner {
 
   /** Prefers a setting with headroom, so that the next measurement does not change it again. */
   #bestFor(network: Network, terms: Terms, configuration: Configuration): DetectionSetting {
-    const mistakesPerNodeDay = this.#targets.mistakesPerNodeDay * FALSE_POSITIVE_HEADROOM
+    const mistakesPerNodeDay = this.targets.mistakesPerNodeDay * FALSE_POSITIVE_HEADROOM
     // Keep the current setting if none works on this network.
     return (
-      settingWithin({ ...this.#targets, mistakesPerNodeDay }, network, terms) ??
-      boundedSettingFor(this.#targets, network, terms, configuration) ??
+      settingWithin({ ...this.targets, mistakesPerNodeDay }, network, terms) ??
+      boundedSettingFor(this.targets, network, terms, configuration) ??
       this.setting
     )
   }

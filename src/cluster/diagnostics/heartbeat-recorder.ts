@@ -22,16 +22,13 @@ export type BeatEvent =
 export type BeatListener = (event: BeatEvent) => void
 
 export class HeartbeatRecorder {
-  #transport: Pick<Transport, 'recordBeats'>
   readonly #listeners = new Set<BeatListener>()
 
-  constructor(transport: Pick<Transport, 'recordBeats'>) {
-    this.#transport = transport
-  }
+  constructor(private transport: Pick<Transport, 'recordBeats'>) {}
 
   /** Switches to the transport of a new incarnation. */
   moveTo(transport: Pick<Transport, 'recordBeats'>): void {
-    this.#transport = transport
+    this.transport = transport
     if (this.#listeners.size > 0) transport.recordBeats(true)
   }
 
@@ -39,10 +36,10 @@ export class HeartbeatRecorder {
   listen(listener: BeatListener): () => void {
     // Wrap the listener, so that the same function can be registered twice.
     const own: BeatListener = (event) => listener(event)
-    if (this.#listeners.size === 0) this.#transport.recordBeats(true)
+    if (this.#listeners.size === 0) this.transport.recordBeats(true)
     this.#listeners.add(own)
     return () => {
-      if (this.#listeners.delete(own) && this.#listeners.size === 0) this.#transport.recordBeats(false)
+      if (this.#listeners.delete(own) && this.#listeners.size === 0) this.transport.recordBeats(false)
     }
   }
 

@@ -47,7 +47,6 @@ interface TrackedShortage {
 }
 
 export class ResourceMonitor {
-  readonly #parts: ShortageParts
   readonly #shortages = new Map<Resource, TrackedShortage>()
   #timer: { cancel(): void } | undefined
   #checkedMs = Number.NEGATIVE_INFINITY
@@ -56,13 +55,11 @@ export class ResourceMonitor {
   /** A write error from when the disk was full. It is ignored once space is available. */
   #faultWhileFull: string | undefined
 
-  constructor(parts: ShortageParts) {
-    this.#parts = parts
-  }
+  constructor(private readonly parts: ShortageParts) {}
 
   start(): void {
     this.#timer?.cancel()
-    this.#timer = this.#parts.clock.schedule(CHECK_INTERVAL_MS, () => this.start())
+    this.#timer = this.parts.clock.schedule(CHECK_INTERVAL_MS, () => this.start())
     this.look()
   }
 
@@ -73,7 +70,7 @@ export class ResourceMonitor {
 
   /** Checks now. Also called after a failure that a shortage could explain. */
   look(): void {
-    const { clock, gauges, disk } = this.#parts
+    const { clock, gauges, disk } = this.parts
     if (this.#timer === undefined || clock.nowMs() < this.#checkedMs + CHECK_GAP_MIN_MS) return
     this.#checkedMs = clock.nowMs()
     this.#update('descriptors', descriptorShortage(gauges.descriptors()), OVER_AFTER_MS)
@@ -87,7 +84,7 @@ export class ResourceMonitor {
   }
 
   facts(): readonly Shortage[] {
-    const nowMs = this.#parts.clock.nowMs()
+    const nowMs = this.parts.clock.nowMs()
     return [...this.#shortages].map(([resource, { found, seenMs, hasEased }]) => {
       const eased = hasEased ? `better now, but ${durationText(nowMs - seenMs)} ago: ` : ''
       return { resource, isExhausted: found.isExhausted, why: eased + found.why }
@@ -99,7 +96,7 @@ export class ResourceMonitor {
    * after the worse state was last seen. The end of a shortage is published then.
    */
   #update(resource: Resource, found: Finding | undefined, overAfterMs: number): void {
-    const { clock, publish } = this.#parts
+    const { clock, publish } = this.parts
     const before = this.#shortages.get(resource)
     const nowMs = clock.nowMs()
     if (

@@ -77,31 +77,28 @@ const RECORD_PREFIX = '{"lease":1,'
 const COMPLETE_LINE = /^(\{.*\}) ([0-9a-f]{8})$/
 
 export class LeaseLog {
-  readonly #path: string
-  readonly #clock: MachineClock
-
-  constructor(path: string, clock: MachineClock) {
-    this.#path = path
-    this.#clock = clock
-  }
+  constructor(
+    private readonly path: string,
+    private readonly clock: MachineClock,
+  ) {}
 
   /** Replays the log. Rejects if it is corrupt. */
   async read(id?: string): Promise<LeaseView> {
-    const text = await withFile(this.#path, 'a+', (fd) => readAll(fd, this.#path))
+    const text = await withFile(this.path, 'a+', (fd) => readAll(fd, this.path))
     const state = new LeaseState()
     let granted: Grant | undefined
     for (const line of text.split('\n')) {
-      const record = parse(line, this.#path)
+      const record = parse(line, this.path)
       if (record === undefined) continue
-      const grant = applyRecord(state, record, this.#clock.translate(record.at))
+      const grant = applyRecord(state, record, this.clock.translate(record.at))
       if (record.op === 'acquire' && record.id === id) granted = grant
     }
-    return { state, nowMs: this.#clock.now().monotonicMs, granted }
+    return { state, nowMs: this.clock.now().monotonicMs, granted }
   }
 
   /** Rejects on a partial write, for example on a full disk. Readers skip the torn record. */
   append(request: LeaseRequest): Promise<void> {
-    return this.#write(this.#path, 'a+', request)
+    return this.#write(this.path, 'a+', request)
   }
 
   /**
@@ -109,20 +106,20 @@ export class LeaseLog {
    * appends are lost, but would have been refused anyway. Errors are ignored.
    */
   async shorten({ state, nowMs }: LeaseView): Promise<void> {
-    if ((statSync(this.#path, { throwIfNoEntry: false })?.size ?? 0) <= LEASE_LOG_BYTES_LONG) return
-    const draft = `${this.#path}.${process.pid}.new`
+    if ((statSync(this.path, { throwIfNoEntry: false })?.size ?? 0) <= LEASE_LOG_BYTES_LONG) return
+    const draft = `${this.path}.${process.pid}.new`
     const { grant, token, removed } = state
     const held = grant === undefined ? {} : { holder: grant.holder, leftMs: grant.untilMs - nowMs }
     try {
       await this.#write(draft, 'w', { op: 'state', token, ...held, removed })
-      renameSync(draft, this.#path)
+      renameSync(draft, this.path)
     } catch {
       await unlink(draft).catch(() => {})
     }
   }
 
   #write(path: string, flags: string, request: LeaseRequest): Promise<void> {
-    return withFile(path, flags, (fd) => appendRecord(logFile(fd), { ...request, at: this.#clock.now() }))
+    return withFile(path, flags, (fd) => appendRecord(logFile(fd), { ...request, at: this.clock.now() }))
   }
 }
 

@@ -24,9 +24,6 @@ const RENEWALS_PER_TTL = 3
 
 export class LeaseRenewer {
   readonly #lease: Lease
-  readonly #holder: string
-  readonly #clock: ShellClock
-  readonly #answer: (answer: LeaseAnswer) => void
   /** The token of the current grant. Late grants for earlier requests are released. */
   #token: number | undefined
   /** Increases with each `acquire` and `#reset`, so that a late reply can tell that it is obsolete. */
@@ -35,14 +32,11 @@ export class LeaseRenewer {
 
   constructor(
     lease: Lease | undefined,
-    holder: string,
-    clock: ShellClock,
-    answer: (answer: LeaseAnswer) => void,
+    private readonly holder: string,
+    private readonly clock: ShellClock,
+    private readonly answer: (answer: LeaseAnswer) => void,
   ) {
     this.#lease = guarded(lease ?? NO_LEASE)
-    this.#holder = holder
-    this.#clock = clock
-    this.#answer = answer
   }
 
   /** Probes the lease and returns the error, if any, so that it is noticed before a partition. */
@@ -62,7 +56,7 @@ export class LeaseRenewer {
    */
   acquire(): void {
     const generation = ++this.#generation
-    const askedAtMs = this.#clock.nowMs()
+    const askedAtMs = this.clock.nowMs()
     let granted: number | undefined
     // Release an unused grant, so that the next candidate need not wait for its expiry.
     const giveBack = (): void => {
@@ -73,9 +67,9 @@ export class LeaseRenewer {
       giveBack()
       if (generation !== this.#generation) return
       this.#reset()
-      this.#answer({ outcome: 'refused', holder, detail })
+      this.answer({ outcome: 'refused', holder, detail })
     }
-    this.#timer = this.#clock.schedule(LEASE_ANSWER_MS, () =>
+    this.#timer = this.clock.schedule(LEASE_ANSWER_MS, () =>
       refuse(`the lease did not answer within ${LEASE_ANSWER_MS} ms`),
     )
     void this.#requestGrant(generation).then(
@@ -89,7 +83,7 @@ export class LeaseRenewer {
         this.#timer?.cancel()
         this.#token = reply.token
         this.#scheduleRenewal(askedAtMs + (reply.waitedMs ?? 0) + this.#lease.ttlMs)
-        this.#answer({ outcome: 'granted', token: reply.token, removed })
+        this.answer({ outcome: 'granted', token: reply.token, removed })
       },
       (error) => refuse(`the lease request failed: ${errorText(error)}`),
     )
@@ -103,12 +97,12 @@ export class LeaseRenewer {
       if (generation === this.#generation) this.#lost('it did not record the removed members')
     }
     if (token === undefined || this.#lease.note === undefined) return fail()
-    const timer = this.#clock.schedule(LEASE_ANSWER_MS, fail)
+    const timer = this.clock.schedule(LEASE_ANSWER_MS, fail)
     void this.#lease.note(token, removed).then(
       (noted) => {
         timer.cancel()
         if (noted === undefined) return fail()
-        if (generation === this.#generation) this.#answer({ outcome: 'noted', removed: noted })
+        if (generation === this.#generation) this.answer({ outcome: 'noted', removed: noted })
       },
       () => {
         timer.cancel()
@@ -130,15 +124,15 @@ export class LeaseRenewer {
   }
 
   #requestGrant(generation: number): ReturnType<Lease['acquire']> {
-    return this.#lease.acquire(this.#holder, (detail) => {
+    return this.#lease.acquire(this.holder, (detail) => {
       if (generation === this.#generation && this.#token !== undefined) this.#lost(detail)
     })
   }
 
   #scheduleRenewal(expiresAtMs: number): void {
     const pauseMs = this.#lease.ttlMs / RENEWALS_PER_TTL
-    this.#timer = this.#clock.schedule(
-      Math.min(pauseMs, Math.max(0, expiresAtMs - this.#clock.nowMs())),
+    this.#timer = this.clock.schedule(
+      Math.min(pauseMs, Math.max(0, expiresAtMs - this.clock.nowMs())),
       () => {
         void this.#renew(expiresAtMs)
       },
@@ -147,7 +141,7 @@ export class LeaseRenewer {
 
   async #renew(expiresAtMs: number): Promise<void> {
     const generation = this.#generation
-    const askedAtMs = this.#clock.nowMs()
+    const askedAtMs = this.clock.nowMs()
     if (askedAtMs >= expiresAtMs) return this.#lost('it could not be renewed in time')
     // Schedule the next attempt now, in case this one hangs.
     this.#scheduleRenewal(expiresAtMs)
@@ -160,7 +154,7 @@ export class LeaseRenewer {
 
   #lost(detail: string): void {
     this.#reset()
-    this.#answer({ outcome: 'lost', detail })
+    this.answer({ outcome: 'lost', detail })
   }
 
   #reset(): void {

@@ -106,12 +106,6 @@ export interface DriverOutlet {
 const LONG_PAUSE_MS = 4000
 
 export class Driver {
-  readonly #machine: DrivenMachine
-  readonly #transport: Transport
-  readonly #links: LinkLayer
-  readonly #codec: MessageCodec
-  readonly #clock: ShellClock
-  readonly #outlet: DriverOutlet
   /** The inputs of the next step: transport events, commands and failed sends. */
   #queue: Input[] = []
   #running = false
@@ -126,20 +120,13 @@ export class Driver {
   readonly #dropped = new Map<DropReason, number>()
 
   constructor(
-    machine: DrivenMachine,
-    transport: Transport,
-    links: LinkLayer,
-    codec: MessageCodec,
-    clock: ShellClock,
-    outlet: DriverOutlet,
-  ) {
-    this.#machine = machine
-    this.#transport = transport
-    this.#links = links
-    this.#codec = codec
-    this.#clock = clock
-    this.#outlet = outlet
-  }
+    private readonly machine: DrivenMachine,
+    private readonly transport: Transport,
+    private readonly links: LinkLayer,
+    private readonly codec: MessageCodec,
+    private readonly clock: ShellClock,
+    private readonly outlet: DriverOutlet,
+  ) {}
 
   /** Passes inputs to the machine now, or after the current step. Does nothing once stopped. */
   submit(inputs: readonly Input[]): void {
@@ -158,7 +145,7 @@ export class Driver {
     } catch (error) {
       // Peer input cannot cause this. A node with a broken invariant must stop sending.
       this.stop()
-      this.#outlet.crashed(error)
+      this.outlet.crashed(error)
     } finally {
       this.#running = false
     }
@@ -175,7 +162,7 @@ export class Driver {
         this.submit(inputs.splice(0))
         if (this.#stopped) return
         if (event.type === 'message') this.#dropMalformed(event.uid)
-      } else if (input !== undefined && this.#outlet.holdsInput?.(input) !== true) {
+      } else if (input !== undefined && this.outlet.holdsInput?.(input) !== true) {
         inputs.push(input)
       }
     }
@@ -185,11 +172,11 @@ export class Driver {
   /** Refreshes the age in stall events that were queued while this event loop was blocked. */
   #refreshStallAges(batch: readonly TransportEvent[]): readonly TransportEvent[] {
     // In a large cluster, other observers report the stall in time, and an overloaded host would wait here often.
-    if (!batch.some(isStall) || this.#machine.memberCount() >= sizesOf(this.#machine).largeFromMembers)
+    if (!batch.some(isStall) || this.machine.memberCount() >= sizesOf(this.machine).largeFromMembers)
       return batch
-    const nowMs = this.#clock.nowMs()
+    const nowMs = this.clock.nowMs()
     if (!this.#isAfterLongPause(nowMs) && nowMs >= this.#resumedMs + BACKLOG_MS) return batch
-    const agesMs = new Map(this.#transport.peers().map(({ uid, loopAgeMs }) => [uid, loopAgeMs]))
+    const agesMs = new Map(this.transport.peers().map(({ uid, loopAgeMs }) => [uid, loopAgeMs]))
     return batch.map((event) =>
       isStall(event) ? { ...event, loopAgeMs: Math.max(event.loopAgeMs, agesMs.get(event.uid) ?? 0) } : event,
     )
@@ -200,7 +187,7 @@ export class Driver {
   }
 
   #dropMalformed(from: string): void {
-    this.#outlet.batch(() => this.#publish({ type: 'messageDropped', from, reason: 'malformed' }))
+    this.outlet.batch(() => this.#publish({ type: 'messageDropped', from, reason: 'malformed' }))
   }
 
   stop(): void {
@@ -212,7 +199,7 @@ export class Driver {
 
   /** `work.*`, `effects.<type>` and `messagesDropped.<reason>`, all monotonic; absent while zero. */
   counters(): Record<string, number> {
-    const counters: Record<string, number> = { ...this.#machine.work?.counters() }
+    const counters: Record<string, number> = { ...this.machine.work?.counters() }
     if (this.#handleMs > 0) counters['work.handleUs'] = Math.ceil(1000 * this.#handleMs)
     for (const [type, count] of this.#effects) counters[`effects.${type}`] = count
     for (const [reason, count] of this.#dropped) counters[`messagesDropped.${reason}`] = count
@@ -223,12 +210,12 @@ export class Driver {
   #step(): void {
     const batch = this.#queue
     this.#queue = []
-    const nowMs = this.#clock.nowMs()
+    const nowMs = this.clock.nowMs()
     if (this.#isAfterLongPause(nowMs)) this.#resumedMs = nowMs
-    const startedMs = this.#clock.preciseMs?.() ?? 0
-    const effects = this.#machine.handle(batch, nowMs)
-    this.#handleMs += (this.#clock.preciseMs?.() ?? 0) - startedMs
-    this.#outlet.batch(() => {
+    const startedMs = this.clock.preciseMs?.() ?? 0
+    const effects = this.machine.handle(batch, nowMs)
+    this.#handleMs += (this.clock.preciseMs?.() ?? 0) - startedMs
+    this.outlet.batch(() => {
       for (let i = 0; i < effects.length && !this.#stopped; i++) {
         const effect = effects[i] as Effect
         this.#effects.set(effect.type, (this.#effects.get(effect.type) ?? 0) + 1)
@@ -242,30 +229,30 @@ export class Driver {
       this.#send(effect.to, effect.message, isSendNext)
     } else if (effect.type === 'publish') {
       if (effect.event.type === 'memberRemoved') {
-        this.#transport.noteRemoved?.(effect.event.member.uid)
+        this.transport.noteRemoved?.(effect.event.member.uid)
         forgetEntriesOf(effect.event.member.uid)
       }
       this.#publish(effect.event)
     } else if (effect.type === 'terminate') {
       this.stop()
-      this.#outlet.terminated(effect.reason, effect.detail, effect.next)
+      this.outlet.terminated(effect.reason, effect.detail, effect.next)
     } else if (effect.type === 'acquireLease' || effect.type === 'releaseLease') {
-      this.#outlet.lease(effect.type === 'acquireLease' ? 'acquire' : 'release', [])
+      this.outlet.lease(effect.type === 'acquireLease' ? 'acquire' : 'release', [])
     } else if (effect.type === 'noteLease') {
-      this.#outlet.lease('note', effect.removed)
+      this.outlet.lease('note', effect.removed)
     } else {
-      applyToTransport(this.#transport, this.#links, effect)
+      applyToTransport(this.transport, this.links, effect)
     }
   }
 
   /** Reports a message that the transport does not accept to the machine, as `sendFailed`. */
   #send(to: string, message: Message, hasMore: boolean): void {
-    if (this.#outlet.holdsMessage?.(to, message) === true) return
+    if (this.outlet.holdsMessage?.(to, message) === true) return
     let accepted = false
     try {
-      accepted = this.#transport.send(to, this.#codec.encode(message), hasMore) === 'sent'
+      accepted = this.transport.send(to, this.codec.encode(message), hasMore) === 'sent'
     } catch (error) {
-      this.#outlet.sendFault(error, message)
+      this.outlet.sendFault(error, message)
     }
     if (!accepted) this.#queue.push({ type: 'sendFailed', to })
   }
@@ -274,14 +261,14 @@ export class Driver {
     if (event.type === 'messageDropped') {
       this.#dropped.set(event.reason, (this.#dropped.get(event.reason) ?? 0) + 1)
     }
-    this.#outlet.publish(event)
+    this.outlet.publish(event)
   }
 
   #messageOf(event: Extract<TransportEvent, { type: 'message' }>): Input | 'malformed' {
-    const decoded = this.#codec.decode(event.bytes)
+    const decoded = this.codec.decode(event.bytes)
     if (decoded.ok)
       return { type: 'message', from: event.uid, session: event.session, message: decoded.message }
-    this.#outlet.malformed(event.uid, decoded.detail)
+    this.outlet.malformed(event.uid, decoded.detail)
     return 'malformed'
   }
 
@@ -289,20 +276,20 @@ export class Driver {
   #arm(): void {
     if (this.#stopped) return
     // Inputs remain only if sends have failed in `turnsMax` consecutive steps.
-    const deadline = this.#queue.length > 0 ? this.#clock.nowMs() + 1 : this.#machine.nextDeadline()
+    const deadline = this.#queue.length > 0 ? this.clock.nowMs() + 1 : this.machine.nextDeadline()
     if (deadline === this.#armedFor && this.#timer !== undefined) return
     this.#timer?.cancel()
     this.#timer = undefined
     this.#armedFor = deadline
     if (deadline === undefined) return
-    const delayMs = Math.min(Math.max(deadline - this.#clock.nowMs(), 0), RUNTIME_LIMITS.timerDelayMaxMs)
-    this.#timer = this.#clock.schedule(delayMs, () => this.#fire())
+    const delayMs = Math.min(Math.max(deadline - this.clock.nowMs(), 0), RUNTIME_LIMITS.timerDelayMaxMs)
+    this.#timer = this.clock.schedule(delayMs, () => this.#fire())
   }
 
   #fire(): void {
     this.#timer = undefined
     // Pending events go first, so that a busy event loop does not suspect a punctual peer.
-    this.#transport.drain()
+    this.transport.drain()
     this.submit([{ type: 'deadline' }])
   }
 }

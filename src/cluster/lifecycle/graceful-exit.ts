@@ -111,15 +111,11 @@ export class GracefulExit {
 
 /** Waits for a member's removal. */
 export class Removals {
-  readonly #hub: EventHub
-  readonly #clock: ShellClock
-  readonly #state: () => ClusterState
-
-  constructor(hub: EventHub, clock: ShellClock, state: () => ClusterState) {
-    this.#hub = hub
-    this.#clock = clock
-    this.#state = state
-  }
+  constructor(
+    private readonly hub: EventHub,
+    private readonly clock: ShellClock,
+    private readonly state: () => ClusterState,
+  ) {}
 
   /** Waits until another member is removed. Rejects if this node closes or rejoins first. */
   async of(subject: Member, timeoutMs: number): Promise<void> {
@@ -134,15 +130,15 @@ export class Removals {
           `this node was out of the cluster (${event.reason}) before ${nodeText(subject)} left`,
         ),
       )
-    this.#hub.on('memberRemoved', onRemoved)
-    this.#hub.on('closed', onClosed)
-    this.#hub.on('rejoining', onClosed)
+    this.hub.on('memberRemoved', onRemoved)
+    this.hub.on('closed', onClosed)
+    this.hub.on('rejoining', onClosed)
     try {
       await this.within(removal.promise, timeoutMs, nodeText(subject))
     } finally {
-      this.#hub.off('memberRemoved', onRemoved)
-      this.#hub.off('closed', onClosed)
-      this.#hub.off('rejoining', onClosed)
+      this.hub.off('memberRemoved', onRemoved)
+      this.hub.off('closed', onClosed)
+      this.hub.off('rejoining', onClosed)
     }
   }
 
@@ -153,8 +149,8 @@ export class Removals {
     who: string,
     own?: Pick<ShutdownSequence, 'waitText'>,
   ): Promise<T> {
-    return withTimeout(promise, this.#clock, timeoutMs, () => {
-      const { blockers } = this.#state()
+    return withTimeout(promise, this.clock, timeoutMs, () => {
+      const { blockers } = this.state()
       const why = blockers.length === 0 ? '' : ` Convergence is blocked: ${blockersText(blockers)}.`
       const work = own?.waitText === undefined ? '' : ` ${own.waitText}.`
       return new SkeinError(

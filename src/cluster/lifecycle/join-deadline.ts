@@ -24,23 +24,21 @@ export interface JoinDeadlinePorts {
 }
 
 export class JoinDeadline {
-  readonly #options: ResolvedOptions
-  readonly #ports: JoinDeadlinePorts
   #outcomes: SeedOutcomes | undefined
   #timer: { cancel(): void } | undefined
   #endFormingWatch: (() => void) | undefined
   /** A `foundingWaits` event has occurred since the timer was set. */
   #waitsToFound = false
 
-  constructor(options: ResolvedOptions, ports: JoinDeadlinePorts) {
-    this.#options = options
-    this.#ports = ports
-  }
+  constructor(
+    private readonly options: ResolvedOptions,
+    private readonly ports: JoinDeadlinePorts,
+  ) {}
 
   /** The user's `setup` gets its own `joinTimeoutMs`. */
   async limitSetup(setup: PromiseLike<unknown>): Promise<void> {
-    const { clock, identity, fail } = this.#ports
-    const { joinTimeoutMs } = this.#options
+    const { clock, identity, fail } = this.ports
+    const { joinTimeoutMs } = this.options
     const timer = clock.schedule(joinTimeoutMs, () => fail(setupTimeout(identity.nodeId, joinTimeoutMs)))
     this.#timer = timer
     await setup
@@ -48,16 +46,16 @@ export class JoinDeadline {
   }
 
   start(machine: DrivenMachine, seeds: readonly Address[]): void {
-    const { clock, address, publish } = this.#ports
+    const { clock, address, publish } = this.ports
     this.#outcomes = new SeedOutcomes(seeds, address())
-    this.#armTimeout(machine, this.#options.joinTimeoutMs)
-    this.#endFormingWatch = watchForming(this.#options, clock, () => machine.state(), publish)
+    this.#armTimeout(machine, this.options.joinTimeoutMs)
+    this.#endFormingWatch = watchForming(this.options, clock, () => machine.state(), publish)
   }
 
   note(event: TransportEvent): void {
     if (this.#outcomes === undefined) return
     this.#outcomes.note(event)
-    const { identity, isNew, fail } = this.#ports
+    const { identity, isNew, fail } = this.ports
     // Safety: this node could otherwise found a second cluster, or join one whose members it cannot all reach.
     if (event.type === 'refused' && event.reason === 'versionUnsupported' && !event.isUnproven && isNew())
       fail(versionRefused(identity.nodeId, event.address))
@@ -75,32 +73,32 @@ export class JoinDeadline {
 
   /** Call this before `stop`, which discards the dial results. */
   failure(reason: TerminationReason, detail: string): SkeinError {
-    const { name: cluster, joinTimeoutMs } = this.#options
-    const { identity, machine } = this.#ports
-    const address = this.#ports.address() ?? this.#options.advertise
+    const { name: cluster, joinTimeoutMs } = this.options
+    const { identity, machine } = this.ports
+    const address = this.ports.address() ?? this.options.advertise
     const outcomes = this.#outcomes ?? new SeedOutcomes([])
     const state = machine()?.state()
     const waits = {
       blockers: state?.blockers ?? [],
-      forming: state && formingWait(state, this.#options),
+      forming: state && formingWait(state, this.options),
       isPlaceHeld: machine()?.isPlaceHeld,
     }
     return joinFailure({ cluster, ...identity, address, joinTimeoutMs, outcomes, ...waits }, reason, detail)
   }
 
   #armTimeout(machine: DrivenMachine, timeoutMs: number): void {
-    const { clock, isInside, isNew, fail } = this.#ports
+    const { clock, isInside, isNew, fail } = this.ports
     this.#timer = clock.schedule(timeoutMs, () => {
       // An explicit `joinTimeoutMs` is a deadline for the first join. The default one does not limit the wait
       // for `minMembers`, or the wait to found a cluster.
-      const isExplicitDeadline = this.#options.limitsForming && isNew()
+      const isExplicitDeadline = this.options.limitsForming && isNew()
       if (!machine.state().formed && isInside() && !isExplicitDeadline) return
       // A join request that is pending gets its full time to be answered.
       const leftMs = (machine.answerDueMs ?? 0) - clock.nowMs()
       if (leftMs > 0) return this.#armTimeout(machine, leftMs)
       if (isExplicitDeadline || !this.#waitsToFound) return fail(this.failure('joinTimeout', ''))
       this.#waitsToFound = false
-      this.#armTimeout(machine, Math.max(this.#options.joinTimeoutMs, RUNTIME_LIMITS.foundingSilenceMs))
+      this.#armTimeout(machine, Math.max(this.options.joinTimeoutMs, RUNTIME_LIMITS.foundingSilenceMs))
     })
   }
 }

@@ -9,12 +9,9 @@ export type LinkLayer = Pick<Transport, 'connect' | 'disconnect'>
 export class LinkRefs {
   /** By address: one bit for each layer. */
   readonly #wanted = new Map<string, number>()
-  readonly #transport: LinkLayer
   #nextBit = 1
 
-  constructor(transport: LinkLayer) {
-    this.#transport = transport
-  }
+  constructor(private readonly transport: LinkLayer) {}
 
   /** Returns `connect` and `disconnect` for one more layer. */
   layer(): LinkLayer {
@@ -29,7 +26,7 @@ export class LinkRefs {
   #connect(bit: number, address: Address, uid: Uid | undefined): void {
     const name = formatAddress(address)
     this.#wanted.set(name, (this.#wanted.get(name) ?? 0) | bit)
-    this.#transport.connect(address, uid)
+    this.transport.connect(address, uid)
   }
 
   #disconnect(bit: number, address: Address): void {
@@ -40,6 +37,6 @@ export class LinkRefs {
       return
     }
     this.#wanted.delete(name)
-    this.#transport.disconnect(address)
+    this.transport.disconnect(address)
   }
 }

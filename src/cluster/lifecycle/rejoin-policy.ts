@@ -45,8 +45,6 @@ const STALE_UID_REFUSALS: ReadonlySet<JoinRefusal | undefined> = new Set<JoinRef
 const PERMANENT_REFUSALS_MAX = 4
 
 export class RejoinPolicy {
-  readonly #rejoins: boolean
-  readonly #random: () => number
   /** Attempts since the back-off was reset. */
   #attempts = 0
   #uidRetries = 0
@@ -56,10 +54,10 @@ export class RejoinPolicy {
   #sentTo: Pick<Rejoin, 'firstSeeds'> = { firstSeeds: [] }
 
   /** `rejoins` is the option `rejoin`: also rejoin after being downed or quarantined. */
-  constructor(rejoins: boolean, random: () => number) {
-    this.#rejoins = rejoins
-    this.#random = random
-  }
+  constructor(
+    private readonly rejoins: boolean,
+    private readonly random: () => number,
+  ) {}
 
   /** Returns undefined if the node is to close. */
   after(ending: Ending, past: Past): Rejoin | undefined {
@@ -80,7 +78,7 @@ export class RejoinPolicy {
     const wasRemoved = reason === 'downed' || reason === 'quarantined'
     // The node was weakly up, and its cluster disappeared.
     const isOrphaned = reason === 'joinTimeout' && past.memberForMs !== undefined
-    const shouldRejoin = reason === 'yielded' || (this.#rejoins && (wasRemoved || isOrphaned))
+    const shouldRejoin = reason === 'yielded' || (this.rejoins && (wasRemoved || isOrphaned))
     // A failed first join is reported to the caller. A failed rejoin is retried.
     if (!shouldRejoin && !past.hasJoined) return undefined
     // A member was closed by the user, or removed while `rejoin` is off.
@@ -109,6 +107,6 @@ export class RejoinPolicy {
   #delayMs(): number {
     if (this.#attempts === 0) return 0
     const ceilingMs = backoffMs(DELAY_MIN_MS, DELAY_MAX_MS, this.#attempts - 1)
-    return Math.round(ceilingMs * (1 - this.#random() / 2))
+    return Math.round(ceilingMs * (1 - this.random() / 2))
   }
 }

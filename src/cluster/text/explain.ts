@@ -30,12 +30,10 @@ const SEEN_HERE: Readonly<Record<string, string>> = {
 const QUARANTINE_REMEDY = 'it can return only as a new incarnation: restart its process, or enable `rejoin`'
 
 export class ExplainText {
-  readonly #facts: ClusterFacts
   /** Each member's node ID and its index in the member list. */
   readonly #names: ReadonlyMap<Uid, { readonly nodeId: string; readonly index: number }>
 
-  constructor(facts: ClusterFacts) {
-    this.#facts = facts
+  constructor(private readonly facts: ClusterFacts) {
     this.#names = new Map(facts.members.map(({ uid, nodeId }, index) => [uid, { nodeId, index }]))
   }
 
@@ -53,7 +51,7 @@ export class ExplainText {
 
   convergence({ converged, blockedForMs, blockers }: ConvergenceFacts): string {
     if (converged) return 'all members required for convergence have seen the latest state'
-    if (!this.#names.has(this.#facts.self)) return 'this node is not a member'
+    if (!this.#names.has(this.facts.self)) return 'this node is not a member'
     if (blockers.length === 0) return 'in progress: a member is joining or leaving, and the leader acts next'
     const waits = blockedForMs === undefined ? 'waits' : `has waited ${durationText(blockedForMs)}`
     const unreachable = blockers.some((b) => b.reason === 'unreachable')
@@ -120,7 +118,7 @@ export class ExplainText {
 
   /** A node that has already restarted needs no remedy. */
   #returnOf(uid: Uid, nodeId: string): string {
-    const successor = this.#facts.admissions.find((one) => one.nodeId === nodeId && one.uid !== uid)
+    const successor = this.facts.admissions.find((one) => one.nodeId === nodeId && one.uid !== uid)
     return successor === undefined ? QUARANTINE_REMEDY : `it is joining again as uid ${successor.uid}`
   }
 
@@ -150,7 +148,7 @@ export class ExplainText {
     if (waitsFor === 'firstMembers') return 'waits until enough members have joined'
     if (waitsFor === 'shutdown') return 'never comes up, as the cluster is being shut down'
     if (waitsFor === 'itsConfirmation') return 'waits for its exit confirmation'
-    return `waits for convergence, blocked by ${this.#blockers(this.#facts.convergence.blockers)}`
+    return `waits for convergence, blocked by ${this.#blockers(this.facts.convergence.blockers)}`
   }
 
   /** Groups the blockers by reason, in order of first appearance. */

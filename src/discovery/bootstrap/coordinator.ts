@@ -31,7 +31,6 @@ export interface CoordinatorSettings extends Omit<ResolvedBootstrapOptions, 'dis
 const LOOKUP_GAP_MS = 100
 
 export class Coordinator {
-  readonly #settings: CoordinatorSettings
   readonly #points: ContactPoints
   #isOver = false
   #publishedJson = ''
@@ -52,8 +51,7 @@ export class Coordinator {
   #reportedWait: Waiting['for'] | undefined
   #effects: BootstrapEffect[] = []
 
-  constructor(settings: CoordinatorSettings) {
-    this.#settings = settings
+  constructor(private readonly settings: CoordinatorSettings) {
     this.#points = new ContactPoints(settings)
   }
 
@@ -90,7 +88,7 @@ export class Coordinator {
 
   /** This node's answer to a probe while it is no member. */
   answer(): ContactAnswer {
-    const { cluster, self, newClusterEnabled } = this.#settings
+    const { cluster, self, newClusterEnabled } = this.settings
     return { cluster, ...self, members: [], mayFound: newClusterEnabled && !this.#isOver }
   }
 
@@ -103,7 +101,7 @@ export class Coordinator {
 
   /** When the stable margin, the wait for first probes or the timeout ends. */
   #decisionDueMs(): number {
-    const { stableMarginMs, timeoutMs } = this.#settings
+    const { stableMarginMs, timeoutMs } = this.settings
     const stableAtMs = this.#listChangedMs + stableMarginMs
     const endMs = (this.#startedMs as number) + timeoutMs
     return Math.min(
@@ -134,7 +132,7 @@ export class Coordinator {
       case 'asked':
         return this.#probedBy(input.by)
       case 'seedsGiven': {
-        const { address } = this.#settings.self
+        const { address } = this.settings.self
         const isOwn = input.seeds.every((seed) => sameAddress(seed, address))
         return this.#conclude(isOwn ? 'found' : 'join', input.seeds, nowMs)
       }
@@ -142,7 +140,7 @@ export class Coordinator {
   }
 
   #lookupSucceeded(contactPoints: readonly Address[], nowMs: number): void {
-    const { random, lookupIntervalMs, probeTimeoutMs } = this.#settings
+    const { random, lookupIntervalMs, probeTimeoutMs } = this.settings
     this.#isLookingUp = false
     this.#lookupFailures = 0
     this.#lookupFault = ''
@@ -158,7 +156,7 @@ export class Coordinator {
 
   /** Keeps the previous list, which still serves for joining but not for founding. */
   #lookupFailed(fault: string, nowMs: number): void {
-    const { random, lookupIntervalMs } = this.#settings
+    const { random, lookupIntervalMs } = this.settings
     this.#isLookingUp = false
     this.#lookupFailures += 1
     this.#lookupFault = fault
@@ -174,7 +172,7 @@ export class Coordinator {
   #answered(address: Address, answer: ContactAnswer, nowMs: number): void {
     const point = this.#points.get(address)
     if (point?.isAsked !== true) return
-    const { cluster, self } = this.#settings
+    const { cluster, self } = this.settings
     if (answer.cluster !== cluster) {
       this.#points.failed(point, `it belongs to cluster ${answer.cluster}`, nowMs)
       this.#effects.push({ type: 'disconnect', contactPoint: address })
@@ -187,7 +185,7 @@ export class Coordinator {
 
   /** Probes the sender soon. For an unknown sender, retries the silent contact points and the lookup. */
   #probedBy(by: Asker | undefined): void {
-    const { lookupIntervalMs, self } = this.#settings
+    const { lookupIntervalMs, self } = this.settings
     if (by === undefined || by.uid === self.uid) return
     const others = this.#points.others()
     const known = others.find(
@@ -206,10 +204,10 @@ export class Coordinator {
   #decide(nowMs: number): void {
     const members = this.#seedsFromAnswers(nowMs)
     if (members.length > 0) return this.#conclude('join', members, nowMs)
-    const { timeoutMs } = this.#settings
+    const { timeoutMs } = this.settings
     this.#evaluatedMs = nowMs
     const founder = this.#expectedFounder(nowMs)
-    this.#points.expectFounder(founder === this.#settings.self ? undefined : founder?.uid)
+    this.#points.expectFounder(founder === this.settings.self ? undefined : founder?.uid)
     const waiting = this.#unmetPrecondition(founder, nowMs)
     this.#publish(nowMs, waiting.for === 'founder' || this.#isStable(nowMs), waiting.for)
     this.#waiting = waiting
@@ -220,7 +218,7 @@ export class Coordinator {
   }
 
   #isStable(nowMs: number): boolean {
-    const stableAtMs = this.#listChangedMs + this.#settings.stableMarginMs
+    const stableAtMs = this.#listChangedMs + this.settings.stableMarginMs
     return this.#lookupFault === '' && nowMs >= stableAtMs && !this.#awaitsFirstProbes(nowMs)
   }
 
@@ -236,7 +234,7 @@ export class Coordinator {
     for (let rank = 0; rank < BOOTSTRAP_LIMITS.membersNamedMax; rank++)
       for (const list of lists) {
         const member = list[rank]
-        if (member === undefined || sameAddress(member, this.#settings.self.address)) continue
+        if (member === undefined || sameAddress(member, this.settings.self.address)) continue
         if (named.size < BOOTSTRAP_LIMITS.membersNamedMax) named.set(formatAddress(member), member)
       }
     return [...named.values()]
@@ -244,10 +242,10 @@ export class Coordinator {
 
   /** Passes the addresses and the preconditions to the membership machine, if they have changed. */
   #publish(nowMs: number, isStable = false, waitsFor?: Waiting['for']): void {
-    const { stableMarginMs, newClusterEnabled } = this.#settings
+    const { stableMarginMs, newClusterEnabled } = this.settings
     // The machine dials candidates. That would waste sockets while too few contact points answer.
     const nodes =
-      waitsFor === 'contactPoints' && this.#settings.remembered?.[0] === undefined
+      waitsFor === 'contactPoints' && this.settings.remembered?.[0] === undefined
         ? []
         : this.#nonMembers(nowMs)
     const candidates = nodes.flatMap(({ mayFound, address }) => (mayFound ? address : []))
@@ -257,7 +255,7 @@ export class Coordinator {
       candidates,
       incarnations: [...nodes.filter(({ mayFound }) => mayFound), ...ofMembers].flatMap(incarnationsIn),
       isStable: isStable && newClusterEnabled,
-      isCandidate: waitsFor === 'stability' && this.#expectedFounder(nowMs) === this.#settings.self,
+      isCandidate: waitsFor === 'stability' && this.#expectedFounder(nowMs) === this.settings.self,
       isComplete: waitsFor === 'founder',
       isRejected,
       stableMarginMs,
@@ -269,14 +267,14 @@ export class Coordinator {
 
   /** The first precondition that is not met; `founder` if all are. */
   #unmetPrecondition(founder: UniqueAddress | undefined, nowMs: number): Waiting {
-    const { requiredContactPoints: required, stableMarginMs, contactAllPoints, self } = this.#settings
+    const { requiredContactPoints: required, stableMarginMs, contactAllPoints, self } = this.settings
     if (this.#lookupFault !== '') return { for: 'discovery', fault: this.#lookupFault }
     const nodes = [self, ...this.#nonMembers(nowMs)]
     const silent = this.#points.silent(nowMs).map(({ address, fault }) => ({ address, fault }))
     if (nodes.length < required) {
       const present = new Set(nodes.map(({ nodeId }) => nodeId))
-      const missing = this.#settings.remembered?.filter((nodeId) => !present.has(nodeId)) ?? []
-      if (missing.length > 0 && this.#settings.newClusterEnabled) return { for: 'lastMembers', missing }
+      const missing = this.settings.remembered?.filter((nodeId) => !present.has(nodeId)) ?? []
+      if (missing.length > 0 && this.settings.newClusterEnabled) return { for: 'lastMembers', missing }
       return { for: 'contactPoints', answering: nodes.length, required, silent }
     }
     const remainingMs = Math.ceil(this.#listChangedMs + stableMarginMs - nowMs)
@@ -287,7 +285,7 @@ export class Coordinator {
 
   /** The node with the lowest address that may form a cluster, once enough nodes answer. */
   #expectedFounder(nowMs: number): UniqueAddress | undefined {
-    const { self, newClusterEnabled, requiredContactPoints } = this.#settings
+    const { self, newClusterEnabled, requiredContactPoints } = this.settings
     const others = this.#nonMembers(nowMs)
     if (others.length + 1 < requiredContactPoints) return undefined
     const candidates = [...others.filter(({ mayFound }) => mayFound), ...(newClusterEnabled ? [self] : [])]
@@ -323,7 +321,7 @@ export class Coordinator {
     const wantsAnswers = waiting.for === 'contactPoints' || waiting.for === 'lastMembers'
     if (wantsAnswers && this.#points.hasUnasked()) return
     if (waiting.for === 'discovery' && this.#lookupFailures === 0) return
-    if (waiting.for === 'founder' && waiting.founder === this.#settings.self.address) return
+    if (waiting.for === 'founder' && waiting.founder === this.settings.self.address) return
     this.#reportedWait = waiting.for
     this.#effects.push({ type: 'waits', waiting })
   }

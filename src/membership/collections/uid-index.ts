@@ -10,8 +10,6 @@ import type { Digest } from '../model/model.js'
 import { sharedCache } from './shared-caches.js'
 
 export class UidIndex {
-  /** Sorted and distinct. */
-  readonly uids: readonly Uid[]
   /** The high and low 32 bits of each uid. */
   readonly highs: Int32Array
   readonly lows: Int32Array
@@ -19,8 +17,10 @@ export class UidIndex {
   private readonly rings: Int32Array[] = []
   private cachedDigest: Digest | undefined
 
-  constructor(uids: readonly Uid[]) {
-    this.uids = uids
+  constructor(
+    /** Sorted and distinct. */
+    readonly uids: readonly Uid[],
+  ) {
     this.highs = new Int32Array(uids.length)
     this.lows = new Int32Array(uids.length)
     for (let slot = 0; slot < uids.length; slot++) {

@@ -120,7 +120,6 @@ export type EffectContext = ReadonlyContext &
   Pick<Context, 'emit' | 'send' | 'publish' | 'drop' | 'dialTargets'>
 
 export class Context {
-  readonly settings: MachineSettings
   readonly state: ReplicatedState
   readonly work = new WorkCounts()
   readonly voters: VotingMembers
@@ -154,8 +153,7 @@ export class Context {
     | { readonly version: number; readonly status: object; readonly hasQuorum: boolean }
     | undefined
 
-  constructor(settings: MachineSettings) {
-    this.settings = settings
+  constructor(readonly settings: MachineSettings) {
     this.seeds = settings.seeds
     this.dials = new DialLog(settings.self.address)
     this.state = new ReplicatedState(settings.self.uid, sizesOf(settings).largeFromMembers)

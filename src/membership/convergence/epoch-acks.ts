@@ -45,7 +45,6 @@ export interface AckLinks {
 }
 
 export class EpochAcks {
-  private readonly context: EffectContext
   private epoch: Epoch = NO_EPOCH
   private groups: Group[] = []
   /** Incremented for each new ack of this node's own epoch. The rules do not act on acks that it only forwards. */
@@ -63,11 +62,9 @@ export class EpochAcks {
   private sentMs = Number.NEGATIVE_INFINITY
 
   constructor(
-    context: EffectContext,
+    private readonly context: EffectContext,
     private readonly links: AckLinks,
-  ) {
-    this.context = context
-  }
+  ) {}
 
   /**
    * Whether the member acknowledged the epoch, in one of `views` if given. An ack without a view matches any.

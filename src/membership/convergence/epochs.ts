@@ -63,8 +63,6 @@ const PRECEDENCE: Readonly<Partial<Record<MemberStatus, number>>> = {
 }
 
 export class Epochs {
-  private readonly context: Context
-  private readonly acks: EpochAcks
   /** The epoch for which acks are being collected. */
   private tracked = NO_EPOCH
   /** This node has acknowledged over the tree, and the leader has yet to announce the result. */
@@ -86,10 +84,10 @@ export class Epochs {
   /** When a needed but rate-limited epoch may start. */
   private nextEpochDueMs: number | undefined
 
-  constructor(context: Context, acks: EpochAcks) {
-    this.context = context
-    this.acks = acks
-  }
+  constructor(
+    private readonly context: Context,
+    private readonly acks: EpochAcks,
+  ) {}
 
   /**
    * Returns the leader. There is no election: each node picks the lowest address among the reachable,

@@ -17,8 +17,6 @@ import type { Epochs } from './epochs.js'
 import { DOWN_REMOVAL_TIMEOUT_MS } from './timing.js'
 
 export class LeaderActions {
-  private readonly context: Context
-  private readonly epochs: Epochs
   /** When this node learned that each member is down. */
   private readonly downSinceMs = new Map<Uid, number>()
   /** When this node learned of each joiner. */
@@ -29,13 +27,10 @@ export class LeaderActions {
 
   /** `timedOut` returns the members whose roll call answer has timed out. */
   constructor(
-    context: Context,
-    epochs: Epochs,
+    private readonly context: Context,
+    private readonly epochs: Epochs,
     private readonly timedOut: () => ReadonlySet<Uid>,
-  ) {
-    this.context = context
-    this.epochs = epochs
-  }
+  ) {}
 
   /** Performs the transitions that are due, if this node is the leader. */
   act(): void {

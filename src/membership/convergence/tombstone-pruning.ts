@@ -14,8 +14,6 @@ import type { Epochs } from './epochs.js'
 import { PRUNE_ATTEMPTS } from './timing.js'
 
 export class TombstonePruning {
-  private readonly context: Context
-  private readonly epochs: Epochs
   /** When this node learned of each removal. */
   private readonly removalSeenMs = new Map<Uid, number>()
   private seenVersion = -1
@@ -23,10 +21,10 @@ export class TombstonePruning {
   private startedMs: number | undefined
   private appliedFloor = NO_UID
 
-  constructor(context: Context, epochs: Epochs) {
-    this.context = context
-    this.epochs = epochs
-  }
+  constructor(
+    private readonly context: Context,
+    private readonly epochs: Epochs,
+  ) {}
 
   evaluate(): void {
     const { context } = this

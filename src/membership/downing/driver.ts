@@ -34,8 +34,6 @@ import { DOWN_ALL_SKEW_MS, LEASE_RETRY_MS } from './timing.js'
 import { UnstableSide } from './unstable-side.js'
 
 export class DowningDriver {
-  private readonly context: Context
-  private readonly epochs: Epochs
   readonly timing: StableAfterTimer
   private readonly unstableSide: UnstableSide
   private readonly lease: LeaseHolder
@@ -63,12 +61,10 @@ export class DowningDriver {
 
   /** `isFenced` returns true while this node's membership is unconfirmed after a pause. */
   constructor(
-    context: Context,
-    epochs: Epochs,
+    private readonly context: Context,
+    private readonly epochs: Epochs,
     private readonly isFenced: () => boolean,
   ) {
-    this.context = context
-    this.epochs = epochs
     this.timing = new StableAfterTimer(context.settings.downing)
     this.unstableSide = new UnstableSide(context, this.timing)
     this.lease = new LeaseHolder(context)

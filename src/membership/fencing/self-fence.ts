@@ -27,8 +27,6 @@ import { CLUSTER_SEARCH_MS, IDLE_STEP_MS_MAX, ISOLATED_LEAVER_GRACE_MS } from '.
 type Cause = 'stoodStill' | 'tooFew'
 
 export class SelfFence {
-  private readonly context: Context
-  private readonly links: GossipLinks
   /** The number of the current membership check. */
   private questionNumber = 0
   private checking = false
@@ -52,12 +50,10 @@ export class SelfFence {
   private cause: Cause | undefined
 
   constructor(
-    context: Context,
-    links: GossipLinks,
+    private readonly context: Context,
+    private readonly links: GossipLinks,
     private readonly rollCall: Pick<RollCall, 'deferredUntilMs' | 'owed'>,
   ) {
-    this.context = context
-    this.links = links
     this.minority = new MinorityTimer(context, rollCall)
     this.isolatedLeaver = new IsolatedLeaver(context)
   }

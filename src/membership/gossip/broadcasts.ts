@@ -10,16 +10,13 @@ import { CORE_LIMITS } from '../model/limits.js'
 import type { Broadcast, Member } from '../model/model.js'
 
 export class Broadcasts {
-  private readonly context: Context
   private own: { readonly broadcast: Broadcast; readonly untilMs: number }[] = []
   private sent = 0
   /** For each sender, the number of broadcasts already delivered or missed. */
   private readonly delivered = new Map<Uid, number>()
   private seenVersion = 0
 
-  constructor(context: Context) {
-    this.context = context
-  }
+  constructor(private readonly context: Context) {}
 
   /** Returns the time until another broadcast may be sent, or 0 if one may be sent now. */
   roomInMs(nowMs: number): number {

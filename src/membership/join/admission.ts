@@ -79,8 +79,6 @@ const ASKS_WITHIN_MS = 3000
 const VERIFY_TIMEOUT_MS = 15_000
 
 export class Admission {
-  private readonly context: Context
-  private readonly hooks: AdmissionHooks
   /** Joins that wait because a member holds their nodeId or address. */
   private readonly pending = new Map<Uid, PendingJoin>()
   /** Joins that wait until the owner of the nodeId is known, or until this node is unfenced. */
@@ -106,10 +104,10 @@ export class Admission {
   /** Non-members that answered at a member's address, and until when they are dialled. */
   private readonly invited = new Map<Uid, { readonly address: Address; readonly untilMs: number }>()
 
-  constructor(context: Context, hooks: AdmissionHooks) {
-    this.context = context
-    this.hooks = hooks
-  }
+  constructor(
+    private readonly context: Context,
+    private readonly hooks: AdmissionHooks,
+  ) {}
 
   /** Answers a peer that asks whether this node can admit it. */
   initJoin(from: Uid): void {

@@ -11,15 +11,13 @@ import type { Epochs } from '../convergence/epochs.js'
 import type { MemberEntry } from '../model/model.js'
 
 export class InitialMembers {
-  private readonly context: Context
-  private readonly epochs: Epochs
   /** Since when each member has been unreachable. */
   private readonly silentSinceMs = new Map<Uid, number>()
 
-  constructor(context: Context, epochs: Epochs) {
-    this.context = context
-    this.epochs = epochs
-  }
+  constructor(
+    private readonly context: Context,
+    private readonly epochs: Epochs,
+  ) {}
 
   evaluate(): void {
     const { context, silentSinceMs } = this

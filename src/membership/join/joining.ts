@@ -44,7 +44,6 @@ const UNANSWERED_MAX = 32
 type Phase = 'idle' | 'seeking' | 'asking' | 'done'
 
 export class Joining {
-  private readonly context: Context
   private phase: Phase = 'idle'
   private startedMs = 0
   private enteredMs = 0
@@ -87,10 +86,9 @@ export class Joining {
   firstAskedMs = Number.POSITIVE_INFINITY
 
   constructor(
-    context: Context,
+    private readonly context: Context,
     private readonly formation: FormationTracker,
   ) {
-    this.context = context
     this.predecessor = movedPredecessor(context.settings)
     this.founding = new Founding(context, this.linked)
     this.orphanedJoiner = new OrphanedJoiner(context, () => this.removed())

@@ -22,16 +22,14 @@ export interface DeathWatchHooks {
 }
 
 export class DeathWatch {
-  private readonly context: EffectContext
-  private readonly hooks: DeathWatchHooks
   private readonly watches = new Map<Uid, Watch>()
   /** The members that watch this node. */
   private readonly watchers = new Set<Uid>()
 
-  constructor(context: EffectContext, hooks: DeathWatchHooks) {
-    this.context = context
-    this.hooks = hooks
-  }
+  constructor(
+    private readonly context: EffectContext,
+    private readonly hooks: DeathWatchHooks,
+  ) {}
 
   /**
    * Starts a watch, or replaces its `failAfterMs`. A watch on a removed incarnation fires in the same step.

@@ -14,13 +14,10 @@ import type { Delta, MemberEntry } from '../model/model.js'
 const BUFFERED_MAX = 32
 
 export class ExitConfirmations {
-  private readonly context: Context
   /** The deltas of each downed member, or undefined if its buffer overflowed. */
   private readonly buffered = new Map<Uid, Delta[] | undefined>()
 
-  constructor(context: Context) {
-    this.context = context
-  }
+  constructor(private readonly context: Context) {}
 
   /** Buffers a downed member's delta, and merges the buffer if the delta confirms the exit. */
   receive(from: Uid, delta: Delta): void {

@@ -35,20 +35,17 @@ export interface SystemMessageHooks {
 }
 
 export class SystemMessages {
-  private readonly context: EffectContext
-  private readonly quarantine: Quarantine
-  private readonly hooks: SystemMessageHooks
   private readonly outboxes = new Map<Uid, Outbox>()
   /** The number of the last notice delivered from each peer. */
   private readonly delivered = new Map<Uid, number>()
   private seenVersion = -1
   private seenQuarantined: readonly QuarantinedNode[] = []
 
-  constructor(context: EffectContext, quarantine: Quarantine, hooks: SystemMessageHooks) {
-    this.context = context
-    this.quarantine = quarantine
-    this.hooks = hooks
-  }
+  constructor(
+    private readonly context: EffectContext,
+    private readonly quarantine: Quarantine,
+    private readonly hooks: SystemMessageHooks,
+  ) {}
 
   /** Queues a notice and sends it if possible. Does nothing if the peer is quarantined. */
   send(peer: UniqueAddress, notice: Notice): void {

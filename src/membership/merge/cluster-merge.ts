@@ -71,9 +71,6 @@ interface Decision {
 }
 
 export class ClusterMerge {
-  private readonly context: Context
-  private readonly leader: () => MemberEntry | undefined
-  private readonly isFenced: () => boolean
   /** Linked members of other clusters. */
   private readonly contacts = new Map<Uid, Contact>()
   /** Members that were admitted here, but missed the welcome and belong to another cluster. */
@@ -102,15 +99,12 @@ export class ClusterMerge {
 
   /** `isFenced`: this node may have been removed without knowing it. */
   constructor(
-    context: Context,
-    leader: () => MemberEntry | undefined,
-    isFenced: () => boolean,
+    private readonly context: Context,
+    private readonly leader: () => MemberEntry | undefined,
+    private readonly isFenced: () => boolean,
     private readonly links: Pick<GossipLinks, 'peer' | 'peers' | 'flushNow'>,
     private readonly formation: Pick<FormationTracker, 'absentVoters' | 'movedVoters'>,
   ) {
-    this.context = context
-    this.leader = leader
-    this.isFenced = isFenced
     this.configuration = digestOf(context.settings.configuration)
     this.mutualRemoval = new MutualRemoval(context)
     const absentVoters = () => (this.hasStayedApart ? NO_VOTERS : formation.absentVoters)

@@ -65,7 +65,6 @@ interface Survivor {
 }
 
 export class MutualRemoval {
-  private readonly context: Context
   private readonly lost = new Map<Uid, LostMember>()
   /** Members that have confirmed their exit. Their processes may answer for a little longer. */
   private readonly exitConfirmed = new Set<Uid>()
@@ -87,9 +86,7 @@ export class MutualRemoval {
   private waitingSinceMs: number | undefined
   private isOverdue = false
 
-  constructor(context: Context) {
-    this.context = context
-  }
+  constructor(private readonly context: Context) {}
 
   /** The dialled node has quarantined this one. */
   refusedBy(uid: Uid, address: Address): void {

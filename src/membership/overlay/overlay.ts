@@ -21,15 +21,12 @@ const sharedTopologies = new WeakMap<
 const RINGS_IN_PARTITION = 3
 
 export class Overlay {
-  private readonly observersMax: number
   private uidIndex = uidIndexOf([])
   private cachedTopology: RingTopology | undefined
   private members: readonly Uid[] = []
 
   /** `observersMax` is K, the number of rings. */
-  constructor(observersMax: number) {
-    this.observersMax = observersMax
-  }
+  constructor(private readonly observersMax: number) {}
 
   /** Sets the current members, sorted by uid. Cheap if they have not changed. */
   update(members: readonly Uid[]): void {

@@ -18,7 +18,6 @@ interface DegradedLink {
 }
 
 export class DegradedLinks {
-  private readonly context: EffectContext
   private readonly links = new Map<string, DegradedLink>()
   private scannedMs = Number.NEGATIVE_INFINITY
   private seenRows = -1
@@ -31,11 +30,9 @@ export class DegradedLinks {
 
   /** `isInFlux` returns true while a partition is still being detected or is healing. */
   constructor(
-    context: EffectContext,
+    private readonly context: EffectContext,
     private readonly isInFlux: () => boolean,
-  ) {
-    this.context = context
-  }
+  ) {}
 
   /** Publishes the links that have been bad long enough, and those that have recovered. */
   refresh(viewOf: (uid: Uid) => Member | undefined): void {

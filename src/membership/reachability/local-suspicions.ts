@@ -52,9 +52,6 @@ interface PeerHealth {
 export type Sight = 'gone' | 'silent' | 'flapping' | 'stalled'
 
 export class LocalSuspicions {
-  private readonly context: Context
-  private readonly quarantine: Quarantine
-  private readonly rollCall: RollCall
   private readonly peers = new Map<Uid, PeerHealth>()
   private readonly watched = new Map<Uid, Address>()
   /**
@@ -76,15 +73,11 @@ export class LocalSuspicions {
 
   /** `isFollowed` says whether this node relies on the peer's link for gossip. */
   constructor(
-    context: Context,
-    quarantine: Quarantine,
-    rollCall: RollCall,
+    private readonly context: Context,
+    private readonly quarantine: Quarantine,
+    private readonly rollCall: RollCall,
     private readonly isFollowed: (uid: Uid) => boolean = () => false,
-  ) {
-    this.context = context
-    this.quarantine = quarantine
-    this.rollCall = rollCall
-  }
+  ) {}
 
   suspicion(uid: Uid, suspected: boolean, cause: 'silence' | 'gone'): void {
     const health = this.health(uid)

@@ -24,8 +24,6 @@ import {
 } from './timing.js'
 
 export class PartitionBatching {
-  private readonly context: ReadonlyContext
-  private readonly rollCall: RollCall
   private published: PublishedStatus = new Map()
   private heldSinceMs: number | undefined
   /** Whether this node had yet to become weakly up or up at the last evaluation. */
@@ -46,13 +44,10 @@ export class PartitionBatching {
    * pending.
    */
   constructor(
-    context: ReadonlyContext,
-    rollCall: RollCall,
+    private readonly context: ReadonlyContext,
+    private readonly rollCall: RollCall,
     private readonly stableSinceMs: () => number | undefined,
-  ) {
-    this.context = context
-    this.rollCall = rollCall
-  }
+  ) {}
 
   /** Returns the reachability to publish now; the same map until it changes. */
   evaluate(): PublishedStatus {

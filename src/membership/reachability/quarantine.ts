@@ -9,15 +9,12 @@ import type { EffectContext } from '../context/context.js'
 import type { QuarantineCause, QuarantinedNode } from '../model/model.js'
 
 export class Quarantine {
-  private readonly context: EffectContext
   private readonly nodes = new Map<Uid, QuarantinedNode>()
   private seenVersion = -1
   private list: readonly QuarantinedNode[] | undefined
   private readonly unpublished: QuarantinedNode[] = []
 
-  constructor(context: EffectContext) {
-    this.context = context
-  }
+  constructor(private readonly context: EffectContext) {}
 
   has(uid: Uid): boolean {
     return this.nodes.has(uid)

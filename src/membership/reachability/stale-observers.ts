@@ -10,7 +10,6 @@ import { SuspicionsBySubject } from './suspicions-by-subject.js'
 import { ROUND_TRIP_HOPS, STALE_OBSERVER_MS } from './timing.js'
 
 export class StaleObservers {
-  private readonly context: ReadonlyContext
   /** When each observer became reachable again. */
   private readonly recoveredMs = new Map<Uid, number>()
   private away: readonly Uid[] = []
@@ -25,9 +24,7 @@ export class StaleObservers {
   private staleSet: ReadonlySet<Uid> = new Set()
   private suspicions: SuspicionsBySubject | undefined
 
-  constructor(context: ReadonlyContext) {
-    this.context = context
-  }
+  constructor(private readonly context: ReadonlyContext) {}
 
   /** Returns the stale observers, including those still unreachable; the same set until it changes. */
   all(): ReadonlySet<Uid> {

@@ -63,7 +63,6 @@ class ConfirmedMembers {
 }
 
 export class SuspicionIndex {
-  readonly topology: RingTopology
   readonly self: number
   /** The suspicions of each subject, excluding those by downed observers. */
   private readonly suspicions: (Suspicion[] | undefined)[]
@@ -76,14 +75,13 @@ export class SuspicionIndex {
   /** `members` must list the members of `topology` in the same order. */
   constructor(
     state: ReadonlyState,
-    topology: RingTopology,
+    readonly topology: RingTopology,
     table: SuspicionTable,
     members: readonly MemberEntry[],
     timedOut: ReadonlySet<Uid>,
     stale: ReadonlySet<Uid>,
     private readonly isNewObserver: IsNewObserver | undefined,
   ) {
-    this.topology = topology
     this.self = topology.slotOf(state.self) ?? -1
     table.update(state, topology, members)
     this.suspicions = table.bySubject

@@ -76,7 +76,6 @@ export type ClusterIdentity = Pick<Delta, 'lineage' | 'yieldsTo' | 'yieldsBy'>
 const NOWHERE: readonly Address[] = []
 
 export class ReplicatedState {
-  readonly self: Uid
   readonly slots = new Slots()
   /** Includes tombstones. */
   readonly members = new EntryTable<MemberEntry>(this.slots)
@@ -142,11 +141,9 @@ export class ReplicatedState {
   private cachedNewest: HighWaterMarks | undefined
 
   constructor(
-    self: Uid,
+    readonly self: Uid,
     readonly largeFromMembers = SIZE_THRESHOLDS.largeFromMembers,
-  ) {
-    this.self = self
-  }
+  ) {}
 
   get rowCount(): number {
     return this.suspicionCounts.count

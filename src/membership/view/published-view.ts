@@ -79,11 +79,6 @@ const NO_FACTS: Facts = {
 }
 
 export class PublishedView {
-  private readonly context: Context
-  private readonly epochs: Epochs
-  private readonly quarantine: Quarantine
-  private readonly fence: SelfFence
-  private readonly clusterMerge: ClusterMerge
   private readonly links: DegradedLinks
   readonly zonePartitions: ZonePartitions
   private readonly byUid: SlotMap<Member>
@@ -100,19 +95,14 @@ export class PublishedView {
   private blockersPublishedMs = Number.NEGATIVE_INFINITY
 
   constructor(
-    context: Context,
-    epochs: Epochs,
-    quarantine: Quarantine,
-    fence: SelfFence,
-    clusterMerge: ClusterMerge,
+    private readonly context: Context,
+    private readonly epochs: Epochs,
+    private readonly quarantine: Quarantine,
+    private readonly fence: SelfFence,
+    private readonly clusterMerge: ClusterMerge,
     isInFlux: () => boolean,
     private readonly extraMarginMs: (uid: Uid) => number = () => 0,
   ) {
-    this.context = context
-    this.epochs = epochs
-    this.quarantine = quarantine
-    this.fence = fence
-    this.clusterMerge = clusterMerge
     this.byUid = new SlotMap(context.state.slots)
     this.links = new DegradedLinks(context, isInFlux)
     this.zonePartitions = new ZonePartitions(context, {

@@ -33,25 +33,16 @@ export class PauseRecovery {
   #timer: { cancel(): void } | undefined
   /** Set from a pause until the member list has been refreshed, or until `untilMs`. */
   #refresh: { readonly done: Deferred<void>; readonly untilMs: number } | undefined
-  readonly #clock: ShellClock
-  readonly #dateMs: () => number
-  readonly #requestTimeoutMs: number
-  readonly #onPause: (pauseMs: number) => void
 
   constructor(
-    clock: ShellClock,
-    dateMs: () => number,
-    requestTimeoutMs: number,
-    onPause: (pauseMs: number) => void,
-  ) {
-    this.#clock = clock
-    this.#dateMs = dateMs
-    this.#requestTimeoutMs = requestTimeoutMs
-    this.#onPause = onPause
-  }
+    private readonly clock: ShellClock,
+    private readonly dateMs: () => number,
+    private readonly requestTimeoutMs: number,
+    private readonly onPause: (pauseMs: number) => void,
+  ) {}
 
   start(): void {
-    this.#timer = this.#clock.schedule(CLIENT_LIMITS.pauseCheckMs, () => this.start())
+    this.#timer = this.clock.schedule(CLIENT_LIMITS.pauseCheckMs, () => this.start())
     this.check()
   }
 
@@ -65,14 +56,14 @@ export class PauseRecovery {
   check(): void {
     if (this.#timer === undefined) return
     // A suspended VM stops the monotonic clock, so use the wall clock. A jump is treated like a pause.
-    const nowMs = this.#dateMs()
+    const nowMs = this.dateMs()
     const pauseMs = nowMs - this.#lastCheckMs
     this.#lastCheckMs = nowMs
     if (pauseMs >= CLIENT_LIMITS.pauseMs) {
-      const untilMs = this.#clock.nowMs() + CLIENT_LIMITS.connectMs
+      const untilMs = this.clock.nowMs() + CLIENT_LIMITS.connectMs
       this.#refresh = { done: this.#refresh?.done ?? new Deferred(), untilMs }
-      this.#onPause(pauseMs)
-    } else if (this.#refresh !== undefined && this.#clock.nowMs() >= this.#refresh.untilMs) this.finish()
+      this.onPause(pauseMs)
+    } else if (this.#refresh !== undefined && this.clock.nowMs() >= this.#refresh.untilMs) this.finish()
   }
 
   /** Ends the recovery, and releases the requests that wait for their retry. */
@@ -102,7 +93,7 @@ export class PauseRecovery {
     const copy = value instanceof Uint8Array ? Buffer.from(value) : value
     const refreshed = this.#refresh.done.promise
     const own = copyOptions<RequestOptions>(options ?? {})
-    const startedMs = this.#clock.nowMs()
+    const startedMs = this.clock.nowMs()
     return send(topic, value, options).catch(async (error: unknown) => {
       if (!isSkeinError(error) || error.maybeHandled !== false || !STALE_VIEW_CODES.includes(error.code))
         throw error
@@ -112,11 +103,11 @@ export class PauseRecovery {
       ) as RequestOptions
       // `send` applies the parent's deadline again, so a shorter one needs no attention here.
       const defaultUntilMs =
-        inheritedMs === undefined ? startedMs + this.#requestTimeoutMs : this.#clock.nowMs() + inheritedMs
+        inheritedMs === undefined ? startedMs + this.requestTimeoutMs : this.clock.nowMs() + inheritedMs
       const untilMs =
         own.timeoutMs === undefined ? defaultUntilMs : startedMs + callTimeout(own.timeoutMs, 'timeoutMs')
       await this.#wait(refreshed, untilMs, signal ?? undefined)
-      const timeoutMs = Math.floor(untilMs - this.#clock.nowMs())
+      const timeoutMs = Math.floor(untilMs - this.clock.nowMs())
       if (timeoutMs < 1) throw error
       return send(topic, copy, definedOf({ ...own, timeoutMs }))
     })
@@ -139,8 +130,8 @@ export class PauseRecovery {
     whenAborted(signal, resolve)
     await waitAtMost(
       Promise.race([refreshed, promise]),
-      this.#clock,
-      Math.max(0, untilMs - this.#clock.nowMs()),
+      this.clock,
+      Math.max(0, untilMs - this.clock.nowMs()),
     )
     forgetAbort(signal, resolve)
   }

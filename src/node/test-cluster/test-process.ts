@@ -205,17 +205,14 @@ export class TestProcess {
 
 /** The clock of one test node. Its timers are deferred while the process is paused. */
 export class ProcessClock implements ShellClock {
-  readonly #time: Clock
   /** The timers that expired during the pause. Undefined while the process runs. */
   #overdue: (() => void)[] | undefined
 
-  constructor(time: Clock) {
-    this.#time = time
-  }
+  constructor(private readonly time: Clock) {}
 
   /** Returns whole milliseconds, which the state machine requires. */
   nowMs(): number {
-    return Math.floor(this.#time.nowMs())
+    return Math.floor(this.time.nowMs())
   }
 
   schedule(delayMs: number, task: () => void): Timer {
@@ -226,7 +223,7 @@ export class ProcessClock implements ShellClock {
       else this.#overdue.push(run)
     }
     // Round up to at least 1 ms. A fractional delay would not advance `nowMs`, so callers would spin.
-    const timer = this.#time.schedule(Math.max(1, Math.ceil(delayMs)), run)
+    const timer = this.time.schedule(Math.max(1, Math.ceil(delayMs)), run)
     return {
       cancel: () => {
         isCancelled = true
@@ -240,7 +237,7 @@ export class ProcessClock implements ShellClock {
   }
 
   resume(): void {
-    for (const run of this.#overdue ?? []) this.#time.schedule(0, run)
+    for (const run of this.#overdue ?? []) this.time.schedule(0, run)
     this.#overdue = undefined
   }
 }

@@ -7,14 +7,11 @@ import type { Logger } from '../../base/options/types.js'
 import { RequestRate } from './request-rate.js'
 
 export class ErrorBoundary {
-  readonly #logger: Logger
   /** Limits logging to one line per second. */
   readonly #logRate = new RequestRate(1, 1)
   #count = 0
 
-  constructor(logger: Logger) {
-    this.#logger = logger
-  }
+  constructor(private readonly logger: Logger) {}
 
   get count(): number {
     return this.#count
@@ -34,7 +31,7 @@ export class ErrorBoundary {
     this.#count += 1
     if (!this.#logRate.admits('', performance.now())) return
     const what = errorText(error)
-    this.#logger.error(
+    this.logger.error(
       { err: error },
       `management: internal error on a connection: ${what}; the node is unaffected, and the client can retry`,
     )

@@ -47,8 +47,6 @@ interface Group extends Audience {
 }
 
 export class SharedEventFeed {
-  readonly #limits: ManagementLimits
-  readonly #boundary: ErrorBoundary
   readonly #groups: Group[] = []
   /** Each subscriber's backlog limit, which includes the size of its snapshot. */
   readonly #backlogMax = new Map<Subscriber, number>()
@@ -60,17 +58,17 @@ export class SharedEventFeed {
   #dismissedSlowCount = 0
   #sent = 0
 
-  constructor(limits: ManagementLimits, boundary: ErrorBoundary) {
-    this.#boundary = boundary
-    this.#limits = limits
-  }
+  constructor(
+    private readonly limits: ManagementLimits,
+    private readonly boundary: ErrorBoundary,
+  ) {}
 
   get size(): number {
     return this.#backlogMax.size
   }
 
   get isFull(): boolean {
-    return this.size >= this.#limits.subscribersMax
+    return this.size >= this.limits.subscribersMax
   }
 
   /** `uid` identifies the node, and `snapshot` is its current state as a stream item. */
@@ -79,7 +77,7 @@ export class SharedEventFeed {
     this.#flush()
     if (this.size === 0) this.#startListening(uid)
     this.#groupOf(subscriber).subscribers.add(subscriber)
-    this.#backlogMax.set(subscriber, this.#limits.backlogBytesMax + Buffer.byteLength(snapshot))
+    this.#backlogMax.set(subscriber, this.limits.backlogBytesMax + Buffer.byteLength(snapshot))
     subscriber.begin(snapshot)
   }
 
@@ -104,13 +102,13 @@ export class SharedEventFeed {
   #dismiss(subscribers: Iterable<Subscriber>, code: number, reason: string): void {
     for (const subscriber of [...subscribers]) {
       this.remove(subscriber)
-      this.#boundary.contain(() => subscriber.end(code, reason))
+      this.boundary.contain(() => subscriber.end(code, reason))
     }
   }
 
   /** After an error, disconnects the subscribers that may have missed events. */
   #contain(concerned: Iterable<Subscriber>, run: () => void): void {
-    this.#boundary.contain(run, () => this.#dismiss(concerned, ENDED.fault, FAULT))
+    this.boundary.contain(run, () => this.#dismiss(concerned, ENDED.fault, FAULT))
   }
 
   #groupOf({ medium, subscription }: Subscriber): Group {
@@ -125,7 +123,7 @@ export class SharedEventFeed {
   #startListening(uid: string): void {
     this.#uid = uid
     diagnostics.subscribe(EVENT_CHANNEL, this.#onEvent)
-    this.#heartbeat = setInterval(() => this.#beat(), this.#limits.heartbeatMs).unref()
+    this.#heartbeat = setInterval(() => this.#beat(), this.limits.heartbeatMs).unref()
   }
 
   #stopListening(): void {
@@ -147,7 +145,7 @@ export class SharedEventFeed {
     // The application may exit as soon as it gets this event.
     if (event.type === 'closed') this.#flush()
     if (this.#timer !== undefined || this.#pending.length === 0) return
-    const waitMs = this.#sentAtMs + this.#limits.tellIntervalMs - performance.now()
+    const waitMs = this.#sentAtMs + this.limits.tellIntervalMs - performance.now()
     this.#timer = setTimeout(() => this.#flush(), Math.max(0, waitMs)).unref()
   }
 

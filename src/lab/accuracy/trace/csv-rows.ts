@@ -51,7 +51,6 @@ export interface CsvLink {
 export class CsvRows {
   /** The link of the last row read. */
   link: CsvLink = { link: '', observer: '', subject: '', intervalMs: 0 }
-  readonly #separator: string
   /** The index of each of the layout's columns. */
   readonly #columnIndexes: readonly number[]
   readonly #linkColumnIndexes: readonly number[]
@@ -76,7 +75,7 @@ export class CsvRows {
 
   private constructor(
     readonly layout: CsvLayout,
-    separator: string,
+    private readonly separator: string,
     headings: readonly string[],
   ) {
     const names = headings.map(normalizeName)
@@ -86,7 +85,6 @@ export class CsvRows {
     this.#linkColumnIndexes = LINK_NAMES.map((name) =>
       names.indexOf(normalizeName(name === 'subject' ? (subject ?? name) : name)),
     )
-    this.#separator = separator
     this.#columnIndexes = layout.columns.map((name) => names.indexOf(normalizeName(name)))
     const used = [...this.#columnIndexes, ...this.#linkColumnIndexes]
     const others = headings
@@ -162,7 +160,7 @@ export class CsvRows {
 
   /** Whether a line from above the header is data rather than a title, as after sorting the whole file. */
   isDataRow(line: string): boolean {
-    const cells = cellsOf(line, this.#separator) ?? []
+    const cells = cellsOf(line, this.separator) ?? []
     return (
       cells.length === this.#width &&
       this.#columnIndexes.every((index) => /^-?\d[\d\s.,:+TZ-]*$/.test(cells[index]!))
@@ -187,7 +185,7 @@ export class CsvRows {
   #readCells(bytes: Uint8Array, from: number, until: number, row: Float64Array): boolean {
     const line = this.#partialRow + decodeText(bytes.subarray(from, until))
     if (COMMENT_LINE.test(line) && this.#columnIndexes.includes(0)) return false
-    const cells = cellsOf(line, this.#separator)
+    const cells = cellsOf(line, this.separator)
     this.#partialRow = cells === undefined ? `${line}\n` : ''
     if (this.#partialRow.length > TRACE_LIMITS.lineBytesMax) throw new BadText('a quote is never closed')
     if (cells === undefined || cells.every((cell) => cell === '')) return false
@@ -232,7 +230,7 @@ export class CsvRows {
   #refuseSplitNumber(cells: readonly string[]): void {
     const isWider = cells.length > Math.max(this.#width, this.#previousWidth ?? 0)
     this.#previousWidth = cells.length
-    if (!isWider || this.#separator !== ',') return
+    if (!isWider || this.separator !== ',') return
     const split = this.#columnIndexes
       .filter((index) => !this.#columnIndexes.includes(index + 1))
       .map((index) => `${cells[index]},${cells[index + 1]}`)
@@ -248,8 +246,8 @@ export class CsvRows {
     const width = this.#width
     const needed = Math.max(...this.#columnIndexes) + 1
     // Editors trim trailing whitespace, which removes the empty last cell of a lost heartbeat.
-    const mayEndEarly = this.#separator.trim() === '' && this.#columnIndexes.at(-1) === needed - 1
-    const isSpaceSeparated = this.#separator === ' '
+    const mayEndEarly = this.separator.trim() === '' && this.#columnIndexes.at(-1) === needed - 1
+    const isSpaceSeparated = this.separator === ' '
     const cellsMin = isSpaceSeparated
       ? width - (mayEndEarly && needed === width ? 1 : 0)
       : needed - (mayEndEarly ? 1 : 0)

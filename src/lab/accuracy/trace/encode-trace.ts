@@ -100,7 +100,6 @@ export interface BeatBatch {
 
 /** Writes a node's heartbeat events to a trace. */
 export class TraceRecorder {
-  readonly #writer: TraceWriter
   /** One link per incarnation, connection and interval. Sequence numbers restart with each connection. */
   readonly #links = new Map<string, number>()
   readonly #subjects = new Set<string>()
@@ -108,9 +107,7 @@ export class TraceRecorder {
   #pausesMs: number[] = []
   #beats = 0
 
-  constructor(writer: TraceWriter) {
-    this.#writer = writer
-  }
+  constructor(private readonly writer: TraceWriter) {}
 
   get beats(): number {
     return this.#beats
@@ -130,8 +127,8 @@ export class TraceRecorder {
       }
       const { sequence, sentMs, arrivedMs } = event
       for (const gapMs of this.#pausesMs.splice(0))
-        this.#writer.pause(batch.observer, (arrivedMs - gapMs) * 1000, arrivedMs * 1000)
-      this.#writer.beat(this.#linkOf(event, batch), sequence, sentMs * 1000, arrivedMs * 1000)
+        this.writer.pause(batch.observer, (arrivedMs - gapMs) * 1000, arrivedMs * 1000)
+      this.writer.beat(this.#linkOf(event, batch), sequence, sentMs * 1000, arrivedMs * 1000)
       this.#beats++
     }
   }
@@ -143,7 +140,7 @@ export class TraceRecorder {
     // The node id of a removed member is no longer known.
     const subject = subjects[uid] ?? uid
     this.#subjects.add(subject)
-    const link = this.#writer.addLink({ observer, subject, intervalMs, oneClock: false })
+    const link = this.writer.addLink({ observer, subject, intervalMs, oneClock: false })
     this.#links.set(key, link)
     return link
   }

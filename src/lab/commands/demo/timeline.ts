@@ -46,21 +46,19 @@ function isShown(line: Line): line is Extract<Line, ShellEvent> {
 }
 
 export class Timeline implements Reporter {
-  readonly #screen: Screen
-  readonly #sinceStartMs: () => number
-  /** Only this agent's events are shown, to avoid duplicates. */
-  readonly #viewpoint: () => DemoAgent | undefined
   /** Lines of the newest table. */
   #table: readonly string[] = []
   readonly #style: PaintText
   /** Lines that are on the screen below the timeline, and must be erased before it grows. */
   #drawnLines = 0
 
-  constructor(screen: Screen, sinceStartMs: () => number, viewpoint: () => DemoAgent | undefined) {
-    this.#screen = screen
+  constructor(
+    private readonly screen: Screen,
+    private readonly sinceStartMs: () => number,
+    /** Only this agent's events are shown, to avoid duplicates. */
+    private readonly viewpoint: () => DemoAgent | undefined,
+  ) {
     this.#style = painter(screen.coloured)
-    this.#sinceStartMs = sinceStartMs
-    this.#viewpoint = viewpoint
   }
 
   intro(text: string): void {
@@ -78,14 +76,14 @@ export class Timeline implements Reporter {
   }
 
   event(agent: DemoAgent, line: Stamped<Line>): void {
-    if (agent !== this.#viewpoint() || !isShown(line)) return
+    if (agent !== this.viewpoint() || !isShown(line)) return
     this.#print(this.#style('dim', `${this.#time()}  ${agent.name}: ${eventText(line).text}`))
   }
 
   table(rows: readonly MemberRow[]): void {
     this.#table = memberLines(rows, this.#paint)
-    if (this.#screen.live) this.#redraw()
-    else for (const line of this.#table) this.#screen.write(`            | ${line}\n`)
+    if (this.screen.live) this.#redraw()
+    else for (const line of this.#table) this.screen.write(`            | ${line}\n`)
   }
 
   passed(text: string): void {
@@ -105,13 +103,13 @@ export class Timeline implements Reporter {
   }
 
   #time(): string {
-    return `${(this.#sinceStartMs() / 1000).toFixed(3).padStart(8)} s`
+    return `${(this.sinceStartMs() / 1000).toFixed(3).padStart(8)} s`
   }
 
   /** Prints a line above the table. */
   #print(text: string): void {
     this.#erase()
-    this.#screen.write(`${text}\n`)
+    this.screen.write(`${text}\n`)
     this.#draw()
   }
 
@@ -121,15 +119,15 @@ export class Timeline implements Reporter {
   }
 
   #erase(): void {
-    if (this.#drawnLines > 0) this.#screen.write(`\x1b[${this.#drawnLines}A\x1b[J`)
+    if (this.#drawnLines > 0) this.screen.write(`\x1b[${this.#drawnLines}A\x1b[J`)
     this.#drawnLines = 0
   }
 
   #draw(): void {
-    if (!this.#screen.live || this.#table.length === 0) return
+    if (!this.screen.live || this.#table.length === 0) return
     // Wrapped lines would break the line count that `#erase` uses.
-    if (this.#table.some((line) => visibleLength(line) > this.#screen.columns())) return
-    for (const line of ['', ...this.#table]) this.#screen.write(`${line}\n`)
+    if (this.#table.some((line) => visibleLength(line) > this.screen.columns())) return
+    for (const line of ['', ...this.#table]) this.screen.write(`${line}\n`)
     this.#drawnLines = this.#table.length + 1
   }
 

@@ -25,7 +25,6 @@ type Phase =
 export type LeasePurpose = 'verdict' | 'headStart' | 'takeover' | 'order'
 
 export class LeaseHolder {
-  private readonly context: EffectContext
   private phase: Phase = { name: 'none' }
   private releaseAfterMs = 0
   private readonly downed = new Set<Uid>()
@@ -34,9 +33,7 @@ export class LeaseHolder {
   private isRecording = false
   purpose: LeasePurpose = 'verdict'
 
-  constructor(context: EffectContext) {
-    this.context = context
-  }
+  constructor(private readonly context: EffectContext) {}
 
   /** The fencing token while the lease is held. */
   get token(): number | undefined {

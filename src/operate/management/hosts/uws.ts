@@ -386,12 +386,9 @@ const COMMENT = Buffer.from(KEEP_ALIVE)
  * wait for the terminator. A comment therefore follows the last events of a burst.
  */
 export class UwsStreamSubscriber implements Subscriber {
-  readonly subscription: Subscription
   readonly medium = eventStreams
   /** Called once, whichever side ends the stream. */
   onClosed = (): void => {}
-  readonly #response: UwsResponse
-  readonly #setting: UwsSetting
   #isOpen = true
   #isBlocked = false
   #waiting: Uint8Array[] = []
@@ -399,10 +396,11 @@ export class UwsStreamSubscriber implements Subscriber {
   #finalEvent: string | undefined
   #commentTimer: NodeJS.Timeout | undefined
 
-  constructor(subscription: Subscription, response: UwsResponse, setting: UwsSetting) {
-    this.#setting = setting
-    this.subscription = subscription
-    this.#response = response
+  constructor(
+    readonly subscription: Subscription,
+    private readonly response: UwsResponse,
+    private readonly setting: UwsSetting,
+  ) {
     response.onWritable(() => {
       this.#contain(() => this.#resume())
       return true
@@ -421,7 +419,7 @@ export class UwsStreamSubscriber implements Subscriber {
       return
     }
     this.#writeCorked(bytes)
-    const waitMs = 2 * this.#setting.limits.tellIntervalMs
+    const waitMs = 2 * this.setting.limits.tellIntervalMs
     this.#commentTimer ??= setTimeout(() => this.#contain(() => this.beat()), waitMs).unref()
     this.#commentTimer.refresh()
   }
@@ -438,7 +436,7 @@ export class UwsStreamSubscriber implements Subscriber {
     const finalEvent = endOfStream(code, reason)
     if (!this.#isBlocked) return this.#finish(finalEvent)
     this.#finalEvent = finalEvent
-    const { limits, boundary } = this.#setting
+    const { limits, boundary } = this.setting
     setTimeout(() => boundary.contain(() => this.#close()), limits.farewellMs).unref()
   }
 
@@ -462,8 +460,8 @@ export class UwsStreamSubscriber implements Subscriber {
   }
 
   #writeCorked(bytes: Uint8Array): void {
-    this.#response.cork(() => {
-      this.#isBlocked = !this.#response.write(bytes)
+    this.response.cork(() => {
+      this.#isBlocked = !this.response.write(bytes)
     })
   }
 
@@ -471,16 +469,16 @@ export class UwsStreamSubscriber implements Subscriber {
     if (!this.#isOpen) return
     this.closed()
     // With `closeConnection`, uWebSockets.js would write the Connection header into the body.
-    this.#response.cork(() => this.#response.end(finalEvent))
+    this.response.cork(() => this.response.end(finalEvent))
   }
 
   #contain(run: () => void): void {
-    this.#setting.boundary.contain(run, () => this.#close())
+    this.setting.boundary.contain(run, () => this.#close())
   }
 
   #close(): void {
     if (!this.#isOpen) return
     this.closed()
-    this.#response.close()
+    this.response.close()
   }
 }

@@ -21,15 +21,13 @@ export interface FeedReader {
 }
 
 export class DashboardEventFeed {
-  readonly #reader: FeedReader
   #attempt = 0
   #liveSinceMs = Number.POSITIVE_INFINITY
   #usesWebSocket = true
   #timer: ReturnType<typeof setTimeout> | undefined
   #disconnect: (() => void) | undefined
 
-  constructor(reader: FeedReader) {
-    this.#reader = reader
+  constructor(private readonly reader: FeedReader) {
     this.connect()
   }
 
@@ -37,7 +35,7 @@ export class DashboardEventFeed {
   connect(): void {
     clearTimeout(this.#timer)
     this.#disconnect?.()
-    this.#reader.state({ is: 'connecting' })
+    this.reader.state({ is: 'connecting' })
     if (this.#usesWebSocket) this.#openSocket()
     else this.#openStream()
   }
@@ -91,9 +89,9 @@ export class DashboardEventFeed {
     if (typeof item !== 'object' || item === null || !('type' in item)) return
     if (item.type === 'snapshot') {
       this.#liveSinceMs = performance.now()
-      this.#reader.state({ is: 'live' })
+      this.reader.state({ is: 'live' })
     }
-    this.#reader.item(revived(item as FeedItem))
+    this.reader.item(revived(item as FeedItem))
   }
 
   #disconnectAndRetry(why: string): void {
@@ -108,7 +106,7 @@ export class DashboardEventFeed {
     const delayMs = retryDelayMs(this.#attempt, Math.random())
     this.#attempt++
     this.#timer = setTimeout(() => this.connect(), delayMs)
-    this.#reader.state({ is: 'lost', why, retryAtMs: Date.now() + delayMs })
+    this.reader.state({ is: 'lost', why, retryAtMs: Date.now() + delayMs })
   }
 }
 

@@ -19,7 +19,6 @@ export interface PollListener {
 }
 
 export class Poller {
-  readonly #listener: PollListener
   #timer: ReturnType<typeof setTimeout> | undefined
   #dueMs = Number.POSITIVE_INFINITY
   #isPolling = false
@@ -29,8 +28,7 @@ export class Poller {
   /** The number of undecided members at the last poll. Decisions are not refetched while it stays 0. */
   #undecided: number | undefined
 
-  constructor(listener: PollListener) {
-    this.#listener = listener
+  constructor(private readonly listener: PollListener) {
     document.addEventListener('visibilitychange', () => {
       if (document.hidden) this.#cancel()
       else this.soon()
@@ -64,16 +62,16 @@ export class Poller {
     try {
       const askedAtMs = Date.now()
       const explanation = await ask<ClusterExplanation>('cluster/explain')
-      this.#listener.explanation(explanation, askedAtMs)
-      this.#listener.peers((await ask<{ peers: PeerStatus[] }>('cluster/peers')).peers)
+      this.listener.explanation(explanation, askedAtMs)
+      this.listener.peers((await ask<{ peers: PeerStatus[] }>('cluster/peers')).peers)
       const undecided = explanation.downing.undecided.length
       if (undecided > 0 || this.#undecided !== 0)
-        this.#listener.decisions((await ask<{ decisions: WhatIf[] }>('cluster/decisions')).decisions)
+        this.listener.decisions((await ask<{ decisions: WhatIf[] }>('cluster/decisions')).decisions)
       this.#undecided = undecided
-      this.#listener.fault(undefined)
+      this.listener.fault(undefined)
       tookMs = performance.now() - startedMs
     } catch (error) {
-      this.#listener.fault(error instanceof Error ? error.message : String(error))
+      this.listener.fault(error instanceof Error ? error.message : String(error))
     }
     this.#isPolling = false
     const pauseMs = askDelayMs(tookMs)

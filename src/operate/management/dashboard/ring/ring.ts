@@ -15,9 +15,6 @@ const MARGIN = 16
 const SHAPE_RADIUS_MAX = 10
 
 export class Ring {
-  readonly #view: ClusterView
-  readonly #focus: Focus
-  readonly #box: HTMLElement
   readonly #canvas = element('canvas')
   /** Describes the focused member to screen readers. */
   readonly #option = element('span', { id: 'ring-member', role: 'option', 'aria-selected': 'false' })
@@ -29,10 +26,11 @@ export class Ring {
   #size = { width: 0, height: 0 }
   #animationFrame = 0
 
-  constructor(box: HTMLElement, view: ClusterView, focus: Focus) {
-    this.#box = box
-    this.#view = view
-    this.#focus = focus
+  constructor(
+    private readonly box: HTMLElement,
+    private readonly view: ClusterView,
+    private readonly focus: Focus,
+  ) {
     box.append(this.#canvas, this.#option)
     watchColours((colours) => {
       this.#colours = colours
@@ -65,14 +63,14 @@ export class Ring {
     on.setTransform(density, 0, 0, density, 0, 0)
     on.clearRect(0, 0, width, height)
     on.translate(width / 2, height / 2)
-    const { side, top } = roomForNames(this.#view, width, height)
+    const { side, top } = roomForNames(this.view, width, height)
     const radius = Math.max(20, Math.min(width / 2 - side, height / 2 - top) - MARGIN)
-    this.#layout = ringLayout(this.#view.members.length, radius)
+    this.#layout = ringLayout(this.view.members.length, radius)
     const shapeRadius = Math.min(SHAPE_RADIUS_MAX, (this.#layout.cell * 0.46) / Math.sqrt(RING_RADIUS))
     if (this.#sprites?.radius !== shapeRadius || this.#sprites.density !== density)
       this.#sprites = new Sprites(this.#colours, shapeRadius, density)
     const highlighted = this.#drawLines(on)
-    const [view, focus, layout, colours] = [this.#view, this.#focus, this.#layout, this.#colours]
+    const [view, focus, layout, colours] = [this.view, this.focus, this.#layout, this.#colours]
     drawNames({ on, view, focus, layout, colours, radius, width, height })
     const { members, signs: version } = view
     const scene = { members, version, layout, sprites: this.#sprites, width, height }
@@ -86,11 +84,11 @@ export class Ring {
    * focused and the ring has several rows.
    */
   #drawLines(on: CanvasRenderingContext2D): ReadonlySet<Uid> | undefined {
-    const { members } = this.#view
+    const { members } = this.view
     const at = new Map(members.map(({ uid }, i) => [uid, this.#layout.places[i]!]))
     const gap = Math.min(18, this.#layout.cell * 0.7)
-    const focused = this.#focus.pointed ?? this.#focus.selected
-    const lines = linesOf(this.#view, focused)
+    const focused = this.focus.pointed ?? this.focus.selected
+    const lines = linesOf(this.view, focused)
     for (const line of lines) {
       const [from, to] = [at.get(line.from), at.get(line.to)]
       if (from === undefined || to === undefined) continue
@@ -103,11 +101,11 @@ export class Ring {
   }
 
   #drawFocusOutlines(on: CanvasRenderingContext2D, radius: number): void {
-    const { members } = this.#view
+    const { members } = this.view
     on.strokeStyle = this.#colours.text
     for (const [uid, width] of [
-      [this.#focus.selected, 2],
-      [this.#focus.pointed, 1],
+      [this.focus.selected, 2],
+      [this.focus.pointed, 1],
     ] as const) {
       const place = this.#layout.places[members.findIndex((m) => m.uid === uid)]
       if (place === undefined) continue
@@ -118,10 +116,10 @@ export class Ring {
   }
 
   #announce(): void {
-    const { members } = this.#view
-    const at = members.findIndex((m) => m.uid === (this.#focus.pointed ?? this.#focus.selected))
+    const { members } = this.view
+    const at = members.findIndex((m) => m.uid === (this.focus.pointed ?? this.focus.selected))
     const member = members[at]
-    const notes = member === undefined ? [] : notesOf(this.#view, member)
+    const notes = member === undefined ? [] : notesOf(this.view, member)
     const text =
       member === undefined
         ? ''
@@ -130,23 +128,23 @@ export class Ring {
     this.#option.textContent = text
     this.#option.setAttribute('aria-posinset', String(at + 1))
     this.#option.setAttribute('aria-setsize', String(members.length))
-    this.#option.setAttribute('aria-selected', String(member?.uid === this.#focus.selected))
+    this.#option.setAttribute('aria-selected', String(member?.uid === this.focus.selected))
   }
 
   #listen(): void {
     const memberAt = ({ offsetX, offsetY }: MouseEvent) => {
       const { width, height } = this.#size
       const at = nearest(this.#layout, offsetX - width / 2, offsetY - height / 2)
-      return this.#view.members[at]?.uid
+      return this.view.members[at]?.uid
     }
-    this.#canvas.addEventListener('pointermove', (event) => this.#focus.point(memberAt(event)))
-    this.#canvas.addEventListener('pointerleave', () => this.#focus.point(undefined))
+    this.#canvas.addEventListener('pointermove', (event) => this.focus.point(memberAt(event)))
+    this.#canvas.addEventListener('pointerleave', () => this.focus.point(undefined))
     this.#canvas.addEventListener('click', (event) => {
       const uid = memberAt(event)
-      this.#focus.select(uid === this.#focus.selected ? undefined : uid)
+      this.focus.select(uid === this.focus.selected ? undefined : uid)
     })
-    this.#box.addEventListener('blur', () => this.#focus.point(undefined))
-    this.#box.addEventListener('keydown', (event) => {
+    this.box.addEventListener('blur', () => this.focus.point(undefined))
+    this.box.addEventListener('keydown', (event) => {
       if (event.ctrlKey || event.metaKey || event.altKey || !this.#press(event.key)) return
       event.preventDefault()
     })
@@ -154,21 +152,21 @@ export class Ring {
 
   /** Returns true if the key was handled. */
   #press(key: string): boolean {
-    const { members } = this.#view
-    const { selected, pointed } = this.#focus
+    const { members } = this.view
+    const { selected, pointed } = this.focus
     if (key === 'Escape') {
-      this.#focus.point(undefined)
-      this.#focus.select(undefined)
+      this.focus.point(undefined)
+      this.focus.select(undefined)
       return true
     }
     if (key === 'Enter' || key === ' ') {
-      this.#focus.select(pointed === selected ? undefined : pointed)
+      this.focus.select(pointed === selected ? undefined : pointed)
       return true
     }
     const at = members.findIndex((m) => m.uid === (pointed ?? selected))
     const next = this.#step(key, at)
     if (next === undefined) return false
-    this.#focus.point(members[next]?.uid)
+    this.focus.point(members[next]?.uid)
     return true
   }
 
@@ -176,7 +174,7 @@ export class Ring {
    * Left and right move around the ring, up and down across rows, and page keys between unhealthy members.
    */
   #step(key: string, at: number): number | undefined {
-    const { members } = this.#view
+    const { members } = this.view
     const { rows } = this.#layout
     const count = members.length
     const steps: Readonly<Record<string, number>> = {
