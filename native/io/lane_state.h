@@ -23,6 +23,8 @@ struct LaneTable::Lane {
   uint64_t held_since_ns = 0;
   size_t held_bytes = 0;  // not 0 while HeldWrites may use the socket; `unsent` is then empty
   uint32_t phase_writes = 0;
+  uint64_t poll_window_ns = 0;
+  WaitHistory waits[2];  // after a read, and after a write
   int32_t index = -1;
   int armed = 0;  // events that libuv polls for
   bool attached = false;

@@ -160,6 +160,7 @@ size_t LaneTable::Send(Lane* lane, Parts parts) {
     count = parts.size() == 1 ? send(lane->socket.Get(), parts[0].data(), parts[0].size(), kSendFlags)
                               : sendmsg(lane->socket.Get(), &message, kSendFlags);
   } while (count < 0 && errno == EINTR);
+  NoteTraffic(lane, true);
   if (count < 0 && !WouldBlock(errno)) BreakWrites(lane, EndOf(errno));
   return count < 0 ? 0 : static_cast<size_t>(count);
 }

@@ -32,9 +32,11 @@ const COPIED = [
 const ALL_SUITES = [
   ...['native', 'interop', 'memory'].map((name) => `test/transport/contract/${name}`),
   'test/transport/native',
+  'test/messaging/straight/busy-poll',
 ]
 const QUICK_SUITES = [
   'test/transport/contract/native.slow',
+  'test/messaging/straight/busy-poll',
   ...['bursts', 'fuzz-seeded', 'inbox', 'straight'].map((name) => `test/transport/native/${name}`),
 ]
 const isQuick = process.argv.includes('--quick')

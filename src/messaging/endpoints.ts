@@ -56,8 +56,7 @@ export class Endpoints {
     })
     const user = new LiveEndpoint(options, ports, dialler(false), emit, topics)
     this.user = user.endpoint
-    const unpolled = { ...options, busyPollMicros: 0 }
-    const system = new LiveEndpoint(unpolled, ports, dialler(true), emit, this.user.topics, true)
+    const system = new LiveEndpoint(options, ports, dialler(true), emit, this.user.topics, true)
     this.system = system.endpoint
     this.live = [user, system]
     this.both = [this.user, this.system]

@@ -108,8 +108,6 @@ export const MESSAGING_LIMITS = {
   lanesMax: 8192,
   /** Maximum of `busyPollMicros`. */
   busyPollMicrosMax: 10_000,
-  /** While busy polling does not pay, it is tried once in 2^this reads and writes. */
-  busyPollPenaltyMax: 10,
   /** The smallest batch of requests that is written before the end of the current tick. */
   earlyFlushRequestsMin: 32,
   /** Strings up to this length are encoded straight into the outbox, which needs room for their worst case. */

@@ -51,9 +51,9 @@ export interface MessagingOptions {
    */
   readonly errorProperties?: readonly string[] | undefined
   /**
-   * After traffic, polls the sockets for this many microseconds before the event loop sleeps. This trades CPU
-   * for latency on a process with its own core. Set it on both ends, to a few times the round trip, such as
-   * 200. Polling backs off when no frames arrive in time. 0 to 10_000. Default 0 (off).
+   * While recent waits say that a frame will arrive within this many microseconds, the addon polls the sockets
+   * instead of sleeping. It spends about as much CPU time as the saved wake-ups would. Set it on both ends, to a few
+   * times the round trip, such as 200. Linux only. 0 to 10_000. Default 0 (off).
    */
   readonly busyPollMicros?: number | undefined
 }

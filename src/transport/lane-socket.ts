@@ -61,11 +61,8 @@ export interface LaneSocket {
   holdUntilExit?(): boolean
   /** Pauses or resumes reading. `onEnd` is deferred while reading is paused. */
   setReading(on: boolean): void
-  /**
-   * Keeps the thread polling instead of sleeping, and runs `task` once a lane has had data or `micros` have passed.
-   * Returns false, and does nothing, if the platform cannot.
-   */
-  spin?(micros: number, task: () => void): boolean
+  /** Lets the thread poll for up to `micros` instead of sleeping, when this socket's next frame is expected. */
+  busyPoll?(micros: number): void
   /** Sends FIN after the accepted bytes. Reading continues. */
   shutdown(): void
   /** Closes at once, in both directions. No call of the handler follows. Idempotent. */

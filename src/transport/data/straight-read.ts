@@ -118,7 +118,7 @@ function readCall<T>(
   if (ackFlags < 0) return from
 
   lane.arrivals = (lane.arrivals + 1) & 0xfff_ffff
-  lane.owner.writes.beginBatch(lane, nowMs)
+  lane.owner.writes.beginBatch(nowMs)
   frame.bytes = bytes
   if (hasHeaders) {
     incoming.count(at - offset - from)

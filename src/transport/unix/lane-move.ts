@@ -255,8 +255,8 @@ export class TcpLeg implements LaneSocket {
     if (this.owner !== undefined) this.socket.setReading(on)
   }
 
-  spin(micros: number, task: () => void): boolean {
-    return this.socket.spin?.(micros, task) ?? false
+  busyPoll(micros: number): void {
+    this.socket.busyPoll?.(micros)
   }
 
   shutdown(): void {

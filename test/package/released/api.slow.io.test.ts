@@ -21,6 +21,7 @@ const INTENDED_BREAKS: readonly string[] = [
   'Singleton isConcurrent',
   'Singleton interrupt',
   'Singleton snapshotPhase',
+  'TransportEvent <laneOpened>.socket.spin',
 ]
 
 const RELEASED: { values: Api; declarations: Api } = JSON.parse(

@@ -95,7 +95,7 @@ const INNER_LAYERS: Readonly<Record<string, string>> = {
   messaging: `limits bytes headers types options check-options counters registration events memory values
     invalid-message caller-certificate message-context remote-error failures answered-failures exception-warnings
     call-options dispatch/topic-names metering flow dispatch requests/parent ports streams codecs messaging
-    codec-messaging requests inbox peers turns messenger endpoint busy-poll live-endpoint dialing relay shutdown routing broadcast log instances warm-up`,
+    codec-messaging requests inbox peers turns messenger endpoint live-endpoint dialing relay shutdown routing broadcast log instances warm-up`,
 }
 
 const moduleOf = (path: string) => path.replace(/^src\/|\.[jt]s$/g, '')

@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import type { LaneSocket } from '../../../src/transport/lane-socket.js'
 import { TcpLeg } from '../../../src/transport/unix/lane-move.js'
 
@@ -6,8 +6,10 @@ const ignore = () => {}
 const legOf = (socket: Partial<LaneSocket>): LaneSocket =>
   new TcpLeg({ attach: ignore, ...socket } as LaneSocket, { onMessage: ignore, onEnd: ignore })
 
-it('supports writev and spin only if its socket does', () => {
-  const leg = legOf({ writev: (parts) => Buffer.concat(parts).length, spin: () => true })
-  expect([leg.writev?.([new Uint8Array(3)]), leg.spin?.(1, ignore)]).toEqual([3, true])
-  expect([legOf({}).writev, legOf({}).spin?.(1, ignore)]).toEqual([undefined, false])
+it('passes on writev and polling only if its socket has them', () => {
+  const busyPoll = vi.fn()
+  const leg = legOf({ writev: (parts) => Buffer.concat(parts).length, busyPoll })
+  leg.busyPoll?.(200)
+  expect([leg.writev?.([new Uint8Array(3)]), busyPoll.mock.calls]).toEqual([3, [[200]]])
+  expect([legOf({}).writev, legOf({}).busyPoll?.(200)]).toEqual([undefined, undefined])
 })
