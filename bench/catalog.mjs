@@ -64,6 +64,10 @@ export const GROUPS = {
     'export-under-load': ['bench/services/export-under-load.mjs', 'the delay of calls during an export'],
     locks: ['bench/services/locks/main.mjs', 'locks against a Redis lock'],
     saves: ['bench/services/saves/main.mjs', 'saves as the number of entities grows, against Redis'],
+    transfers: [
+      'bench/services/transfers/main.mjs',
+      'keys, transfers, undo and transforms, against PostgreSQL',
+    ],
     snapshots: ['bench/services/snapshots/main.mjs', 'snapshots under kills, damage and power loss'],
     'virtual-failover': ['bench/services/virtual-failover.mjs', 'real time of a failover in testCluster'],
   },
