@@ -21,6 +21,8 @@ export interface ContextHost {
   draining(): AbortSignal
   /** Called when the handler of a running call first reads `signal`. */
   watch?(context: InboundContext): void
+  /** Answers a running call with the error, and ignores its handler from then on. */
+  failEarly?(context: InboundContext, error: Error): void
 }
 
 export class InboundContext implements HandlerContext {
@@ -106,6 +108,10 @@ export class InboundContext implements HandlerContext {
     this.aborted = true
     this.controller?.abort()
   }
+
+  failEarly(error: Error): void {
+    this[HOST]?.failEarly?.(this, error)
+  }
 }
 
 /**
@@ -126,6 +132,10 @@ export class InterceptedContext extends InboundContext {
 
   override isGivenUp(nowMs: number): boolean {
     return this.original instanceof InboundContext && this.original.isGivenUp(nowMs)
+  }
+
+  override failEarly(error: Error): void {
+    if (this.original instanceof InboundContext) this.original.failEarly(error)
   }
 
   override [TIME_LEFT](): number {

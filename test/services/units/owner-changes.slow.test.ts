@@ -122,7 +122,7 @@ it('a handover fails no call and keeps their order, although the former owner re
     try {
       return await next()
     } finally {
-      await test.sleep(3000)
+      await test.sleep(12_000)
     }
   })
   const calls = [flag.request(set, 1)]
@@ -134,6 +134,23 @@ it('a handover fails no call and keeps their order, although the former owner re
   }
   await test.advanceUntil(Promise.all(calls))
   expect(handled).toEqual(Array.from({ length: 20 }, (_, value) => value))
+})
+
+it('a call waits for a former owner whose event loop blocks after the handover', async () => {
+  const { test, owner, job, flag, handled } = await failover()
+  owner.use(async (_call, next) => {
+    const response = await next()
+    await test.sleep(4000)
+    return response
+  })
+  const call = outcome(flag.request(set, 1))
+  await test.advance(100)
+  void job.close()
+  await test.advance(3000)
+  test.network.blockLoop(owner.self.address)
+  await test.advance(10_000)
+  test.network.unblockLoop(owner.self.address)
+  expect([await test.advanceUntil(call), handled]).toEqual(['answered', [0, 1]])
 })
 
 it('a failure to start or to save is a delivery failure, unlike the error of a handler', async () => {

@@ -19,6 +19,4 @@ export const DELIVERY_LIMITS = {
   retryMaxMs: 2000,
   /** A retry sends one message. The rest follow when it is answered, or is not refused within this time. */
   trialMs: 500,
-  /** After a move, how long a former owner that is still reachable may take to answer or refuse its messages. */
-  formerOwnerMs: 5000,
 } as const

@@ -3,6 +3,7 @@
 import type { X509Certificate } from 'node:crypto'
 import type { NowOrLater } from '../../../base/platform/now-or-later.js'
 import type { ShellClock } from '../../../base/time/clock.js'
+import { DeliveryFailure } from '../../../cluster/events/handler-failure.js'
 import { UNIT_TOPIC } from '../../../messaging/dispatch/topics.js'
 import { isGivenUp, RequestDeclined, RequestShed } from '../../../messaging/failures.js'
 import { turnsOf } from '../../../messaging/flow/backlog.js'
@@ -182,8 +183,9 @@ export class Mailbox {
     }
   }
 
-  /** The current turn hangs. The waiting messages go back to their senders, for the next owner. */
-  refuseWaiting(): void {
+  /** The current turn hangs, so its caller gets `error`. The waiting messages go back, for the next owner. */
+  abandon(error: Error): void {
+    if (hasCaller(this.#current)) this.#current.failEarly(new DeliveryFailure(UNIT_TOPIC, error, 'ownership'))
     this.#waiting = this.#waiting?.filter((waiting) => {
       if (waiting.bytes === undefined) return true
       this.#releaseCapacity(waiting)

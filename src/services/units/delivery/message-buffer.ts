@@ -69,7 +69,7 @@ export type BufferInput =
     }
   /** The location of a unit with buffered messages may have changed. */
   | { readonly type: 'moved'; readonly unit: string; readonly location: UnitLocation }
-  /** A former owner is unreachable, stalled or down, so its responses are not worth waiting for. */
+  /** A former owner has failed, so its responses are not worth waiting for. */
   | { readonly type: 'formerOwnerLost'; readonly uid: Uid }
   /** The receiver declined the message without handling it. */
   | { readonly type: 'refused'; readonly id: number }
@@ -102,7 +102,7 @@ interface BufferedMessage {
   sentTo: UnitLocation | undefined
   /** The queue's `locationVersion` when the message was sent. */
   locationVersion: number
-  /** Set while the message is queued, or at a former owner. A request in flight has its own timeout. */
+  /** Set while the message is queued. A request in flight has its own timeout. */
   deadline: Deadline | undefined
 }
 
@@ -296,7 +296,7 @@ export class MessageBuffer {
     this.#endBackoff(queue)
   }
 
-  /** After a handover, the former owner's last responses and refusals may still be on their way. */
+  /** After a handover, the former owner's last responses and refusals may still be on their way, however late. */
   #checkOwner(queue: Queue, held: BufferedMessage): void {
     const { uid, tenure } = queue.location
     if (uid === undefined) return
@@ -304,13 +304,10 @@ export class MessageBuffer {
     if (this.#atFormerOwners.has(held)) return
     this.#atFormerOwners.add(held)
     queue.atFormerOwners += 1
-    this.#setDeadline(queue, held, this.#nowMs + DELIVERY_LIMITS.formerOwnerMs)
   }
 
   #clearFormerOwner(queue: Queue, held: BufferedMessage): void {
-    if (!this.#atFormerOwners.delete(held)) return
-    queue.atFormerOwners -= 1
-    this.#clear(held.deadline)
+    if (this.#atFormerOwners.delete(held)) queue.atFormerOwners -= 1
   }
 
   #abandon({ message: { id } }: BufferedMessage): void {
@@ -340,14 +337,8 @@ export class MessageBuffer {
     let at = waiting.length
     while (at > 0 && waiting[at - 1]!.message.id > held.message.id) at -= 1
     waiting.splice(at, 0, held)
-    this.#setDeadline(queue, held, held.message.deadlineMs)
-  }
-
-  #setDeadline(queue: Queue, held: BufferedMessage, atMs: number): void {
-    held.deadline ??= new Deadline(() =>
-      held.sentTo === undefined ? this.#expire(queue, held) : this.#abandon(held),
-    )
-    this.#deadlines.set(held.deadline, atMs)
+    held.deadline ??= new Deadline(() => this.#expire(queue, held))
+    this.#deadlines.set(held.deadline, held.message.deadlineMs)
   }
 
   #setInFlight(queue: Queue, held: BufferedMessage, location: UnitLocation): void {

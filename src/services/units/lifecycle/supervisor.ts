@@ -337,8 +337,9 @@ export class UnitSupervisor {
     this.#stopNow('fenced')
     this.#isUnsaved ||= this.hasStarted
     this.#timer?.cancel()
-    this.#mailbox.refuseWaiting()
-    this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error: abandoned(this.name, what) })
+    const error = abandoned(this.name, what)
+    this.#mailbox.abandon(error)
+    this.#ports.runtime.publish({ type: 'unitFailed', unit: this.name, error })
     this.#finish(this.#stopReason ?? 'fenced')
   }
 

@@ -699,11 +699,12 @@ class ShardStop {
           // had a message refused.
           if (abandonAfterMs === undefined && !this.#blocksOthers && this.residents.size === count) return
           for (const [id, { mailbox }] of this.residents) {
-            mailbox.refuseWaiting()
-            failed(
+            const error = abandoned(
               id,
-              abandoned(id, `stop within abandonAfterMs (${this.#limitMs} ms) while its shard moved`),
+              `stop within abandonAfterMs (${this.#limitMs} ms) while its shard moved`,
             )
+            mailbox.abandon(error)
+            failed(id, error)
           }
           finish()
         }
