@@ -153,6 +153,17 @@ it('a call waits for a former owner whose event loop blocks after the handover',
   expect([await test.advanceUntil(call), handled]).toEqual(['answered', [0, 1]])
 })
 
+it('a call waits for a former owner whose event loop blocks before the next owner starts', async () => {
+  const { test, owner, job, flag, handled } = await failover()
+  void job.close()
+  await test.advanceUntil(new Promise((resolve) => owner.once('unitStopped', resolve)))
+  test.network.blockLoop(owner.self.address)
+  const call = outcome(flag.request(set, 1))
+  await test.advance(15_000)
+  test.network.unblockLoop(owner.self.address)
+  expect([await test.advanceUntil(call), handled]).toEqual(['answered', [0, 1]])
+})
+
 it('a failure to start or to save is a delivery failure, unlike the error of a handler', async () => {
   const test = await testCluster({ nodes: 1, snapshots: 'replicated' })
   onTestFinished(() => test.close())
@@ -201,6 +212,35 @@ it.each([
   await test.advance(100)
   void former.close()
   expect(await test.advanceUntil(call, { timeoutMs: 10_000 })).toBe('answered')
+})
+
+it.each([
+  ['an entity', 'closes its handle'],
+  ['an entity', 'loses its lease'],
+  ['a singleton', 'loses its lease'],
+])('a call does not wait behind a send that hangs in %s whose owner %s', async (kind, event) => {
+  const test = await testCluster({ nodes: 3 })
+  onTestFinished(() => test.close())
+  const [next, owner] = test.nodes
+  const closes = event === 'closes its handle'
+  const declare = (node: Cluster) => {
+    const handle = () => test.sleep(node === owner ? 600_000 : 1)
+    if (kind === 'a singleton') return { ...node.singleton('room', { handle }), unit: node.unit('room') }
+    const abandonAfterMs = closes ? 1000 : undefined
+    const rooms = node.sharded('rooms', { shards: 1, abandonAfterMs, factory: () => ({ handle }) })
+    return { close: () => rooms.close(), unit: rooms.entity('a') }
+  }
+  const former = declare(owner)
+  former.unit.send('')
+  await test.advance(15_000)
+  declare(next)
+  await test.advance(1000)
+  if (closes) void former.close()
+  else test.cut(owner)
+  await test.advanceUntil(new Promise((resolve) => next.once('unitStarted', resolve)))
+  test.heal()
+  await test.advance(2000)
+  expect(await test.advanceUntil(outcome(former.unit.request('', { timeoutMs: 12_000 })))).toBe('answered')
 })
 
 it.each([undefined, 12])('the dead letter of an expired call names only its unit (tenure: %s)', (tenure) => {

@@ -9,7 +9,12 @@ import { isGivenUp, RequestDeclined, RequestShed } from '../../../messaging/fail
 import { turnsOf } from '../../../messaging/flow/backlog.js'
 import { LoadShedder, type QueuedWork } from '../../../messaging/flow/load-shedder.js'
 import { ServiceTime } from '../../../messaging/flow/service-time.js'
-import { CURRENT_TURN, hasCaller, sheddingDeadlineOf } from '../../../messaging/message-context.js'
+import {
+  CURRENT_TURN,
+  hasCaller,
+  InboundContext,
+  sheddingDeadlineOf,
+} from '../../../messaging/message-context.js'
 import type { HandlerContext, MessageContext } from '../../../messaging/types.js'
 import { UNIT_LIMITS } from '../limits.js'
 import type { RefuseLate } from '../unit.js'
@@ -183,9 +188,10 @@ export class Mailbox {
     }
   }
 
-  /** The current turn hangs, so its caller gets `error`. The waiting messages go back, for the next owner. */
+  /** The current turn hangs, so its sender gets `error`. The waiting messages go back, for the next owner. */
   abandon(error: Error): void {
-    if (hasCaller(this.#current)) this.#current.failEarly(new DeliveryFailure(UNIT_TOPIC, error, 'ownership'))
+    if (this.#current instanceof InboundContext)
+      this.#current.failEarly(new DeliveryFailure(UNIT_TOPIC, error, 'ownership'))
     this.#waiting = this.#waiting?.filter((waiting) => {
       if (waiting.bytes === undefined) return true
       this.#releaseCapacity(waiting)

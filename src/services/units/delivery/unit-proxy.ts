@@ -343,17 +343,13 @@ export class UnitMessages {
   #refreshLocations(units: readonly string[]): void {
     if (this.#buffer.size + this.#direct.messages === 0) return
     const moves = units.map((unit) => ({ type: 'moved', unit, location: this.#locationOf(unit) }) as const)
-    const earlier = this.#buffer.formerOwners()
     this.#stepBuffer([...this.#adoptDirect(), ...moves])
     // The buffer waits for the responses of a former owner, unless that member can no longer send them.
     for (const uid of this.#buffer.formerOwners()) {
       // The connection to a removed member ends by itself, after its last responses.
       const member = memberByUid(this.#runtime.cluster.state.members, uid)
-      if (member === undefined) continue
-      // An owner that is replaced during a stall has lost its lease. One that stalls after a handover is only slow.
-      const hasFailed =
-        member.reachability === 'stalled' ? !earlier.has(uid) : member.reachability !== 'reachable'
-      if (hasFailed || member.status === 'down') this.#stepBuffer([{ type: 'formerOwnerLost', uid }])
+      if (member?.reachability === 'unreachable' || member?.status === 'down')
+        this.#stepBuffer([{ type: 'formerOwnerLost', uid }])
     }
   }
 

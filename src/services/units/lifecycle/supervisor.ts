@@ -161,6 +161,10 @@ export class UnitSupervisor {
     )
   }
 
+  get isFenced(): boolean {
+    return this.#isFenced
+  }
+
   get turns(): TurnHost | undefined {
     return this.#running?.turns
   }
@@ -325,8 +329,11 @@ export class UnitSupervisor {
     const { abandonAfterMs } = this.#program
     const log = needsAction(this.#ports.runtime.logger, 'SKEIN_HANDOFF_BLOCKED', unitSource(this.name))
     const timer = this.#ports.runtime.clock.schedule(abandonAfterMs ?? turnMs, () => {
-      if (abandonAfterMs === undefined) this.#warn(abortReason, what, log)
-      else this.abandon(`stop within abandonAfterMs (${abandonAfterMs} ms)`)
+      if (abandonAfterMs !== undefined)
+        return this.abandon(`stop within abandonAfterMs (${abandonAfterMs} ms)`)
+      this.#warn(abortReason, what, log)
+      // The unit may have moved, and a sender holds its later messages until this one is answered.
+      if (this.#isFenced) this.#mailbox.abandon(responseWithheld(this.name))
     })
     void this.ended.then(() => timer.cancel())
   }

@@ -81,6 +81,7 @@ export interface EntityPorts {
   readonly snapshotIdle: boolean | number
   /** See `ShardedOptions`. */
   readonly abandonAfterMs?: number | undefined
+  isFenced?(): boolean
   readonly operated?: CommandPorts['operated']
   /** Whether the entity belongs to this shard. */
   isHere(id: string): boolean
@@ -627,6 +628,7 @@ export class IdleTracker<T> {
 interface StopPorts {
   readonly clock: ShellClock
   readonly abandonAfterMs?: number | undefined
+  isFenced?(): boolean
   failed(id: string, error: unknown): void
 }
 
@@ -696,8 +698,9 @@ class ShardStop {
       const timer = clock.schedule(this.leftMs(), () => {
         this.#abandonIfDue = () => {
           // By default, hung entities are abandoned only if others wait for the move: one has stopped, or has
-          // had a message refused.
-          if (abandonAfterMs === undefined && !this.#blocksOthers && this.residents.size === count) return
+          // had a message refused. A fenced shard moves anyway, and its senders wait for the answers.
+          const isAwaited = this.#blocksOthers || this.residents.size !== count || this.ports.isFenced?.()
+          if (abandonAfterMs === undefined && !isAwaited) return
           for (const [id, { mailbox }] of this.residents) {
             const error = abandoned(
               id,

@@ -102,6 +102,7 @@ export function sharded(
         passivateAfterMs,
         snapshotIdle,
         abandonAfterMs,
+        isFenced: () => units.supervisor(context.name)?.isFenced === true,
         operated: () => ({ parcels: units.parcels, table: units.supervisor(context.name)?.turns?.table }),
         isHere: (id) => shardNumberOf(id, shards) === number,
         failed: (id, error) => units.reportFailure(pathOf({ unit: context.name, entity: id }), error),
