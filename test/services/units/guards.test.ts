@@ -108,8 +108,9 @@ it.each(['response', 'error'])(
     next.singleton('job', {
       handle: dispatch(
         on(read, async () => {
+          test.heal()
           lateAnswer.resolve()
-          await test.sleep(1000)
+          await test.sleep(5000)
           return 2
         }),
       ),
@@ -117,6 +118,8 @@ it.each(['response', 'error'])(
     const call = caller.unit('job').request(read, undefined, { idempotent: true })
     await test.advance(1000)
     void job.close()
+    await test.advance(2000)
+    test.cut(former)
     expect(await test.advanceUntil(call)).toBe(2)
   },
 )
