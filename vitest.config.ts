@@ -6,7 +6,7 @@
  * - `x.live.test.ts` runs alone, in a process of its own.
  * - `test/package/install` (package) runs package managers, bundlers and compilers.
  *
- * `.slow` before these suffixes marks a file that takes more than about 2.5 s. `npm test` leaves such files out.
+ * `.slow` before these suffixes marks a file that takes more than about 1 s. `npm test` leaves such files out.
  * With `SKEIN_TEST_BUILT=1`, imports of `src` load `dist` instead.
  */
 import { existsSync } from 'node:fs'
