@@ -164,6 +164,31 @@ it('a call waits for a former owner whose event loop blocks before the next owne
   expect([await test.advanceUntil(call), handled]).toEqual(['answered', [0, 1]])
 })
 
+it.each(['the callee', 'its own node'])(
+  'a moving shard waits for a handler while %s is blocked',
+  async (who) => {
+    await using test = await testCluster({ nodes: 3 })
+    const [former, next, callee] = test.nodes
+    callee.handle('price', () => test.sleep(2000))
+    const handle = async () => {
+      for (const _ of [1, 2]) await former.request(callee.self, 'price', '', { timeoutMs: 60_000 })
+    }
+    const declare = (node: Cluster) => node.sharded('rooms', { shards: 1, factory: () => ({ handle }) })
+    const rooms = declare(former)
+    await test.advanceUntil(rooms.entity('idle').request(''))
+    declare(next)
+    const call = outcome(rooms.entity('a').request(''))
+    await test.advance(100)
+    void rooms.close()
+    const { address } = (who === 'the callee' ? callee : former).self
+    await test.advance(who === 'the callee' ? 100 : 1000)
+    test.network.blockLoop(address)
+    await test.advance(19_000)
+    test.network.unblockLoop(address)
+    expect(await test.advanceUntil(call)).toBe('answered')
+  },
+)
+
 it('a failure to start or to save is a delivery failure, unlike the error of a handler', async () => {
   const test = await testCluster({ nodes: 1, snapshots: 'replicated' })
   onTestFinished(() => test.close())

@@ -51,6 +51,7 @@ export interface UnitPorts {
   readonly faults?: FaultTracker
   readonly batches?: WriteBatches
   readonly exchange?: Exchange | undefined
+  readonly hasStalledSince?: (ms: number) => boolean
   /** Claims the unit's snapshots. Resolves with undefined if the unit is not persisted. */
   claim(fence: number): Promise<UnitClaim | undefined>
   /** Other members that have its last snapshot. */
@@ -130,7 +131,7 @@ export class UnitSupervisor {
     this.#ports = ports
     this.#idleSinceMs = ports.runtime.clock.nowMs()
     this.#mailbox = new Mailbox(undefined, ports.runtime.clock)
-    this.drain = new Drain(ports.runtime.clock)
+    this.drain = new Drain(ports.runtime.clock, ports.hasStalledSince)
     // A unit outlives the call that happened to start it, and must not inherit its async context.
     this.ended = new Promise((resolve) => {
       this.#markEnded = resolve

@@ -9,7 +9,8 @@
  * - all messages for a while if a handler outlasts the signal, because it may wait for something that skein cannot see.
  *
  * The last rule can let in further slow handlers. They get twice the time before the next signal, so that the shard
- * becomes idle under constant load. `UnitSupervisor` counts the messages here, and `receiver.ts` asks.
+ * becomes idle under constant load. A handler may also be waiting for a blocked member, so a round with a stall is
+ * repeated. `UnitSupervisor` counts the messages here, and `receiver.ts` asks.
  */
 import type { ShellClock } from '../../../base/time/clock.js'
 import { UNIT_LIMITS } from '../limits.js'
@@ -43,7 +44,11 @@ export class Drain {
   /** The pending responses to messages that could have waited for the next owner. The signal spares them. */
   readonly #admitted = new Set<Promise<unknown>>()
 
-  constructor(clock: ShellClock) {
+  constructor(
+    clock: ShellClock,
+    /** Whether the event loop of any member has been blocked since that time. */
+    private readonly hasStalledSince: (ms: number) => boolean = () => false,
+  ) {
     this.#clock = clock
   }
 
@@ -129,12 +134,17 @@ export class Drain {
     const { finished, openMs, limitMs } = handlers
     const isLastRound = this.#roundMs >= drainMaxMs
     const closedMs = Math.min(nestedRequestMs, openMs)
+    const sinceMs = this.#clock.nowMs()
     this.#stage = 'closed'
     this.#after(closedMs, () => {
       if (!isLastRound) this.#stage = 'open'
       this.#after(openMs - closedMs, () => {
         this.#stage = 'closed'
-        this.#after(limitMs - openMs, () => shard.stop())
+        this.#after(limitMs - openMs, () => {
+          if (isLastRound || !this.hasStalledSince(sinceMs)) return shard.stop()
+          this.#roundMs *= 2
+          this.#interrupt()
+        })
       })
     })
     void finished.then(() => {
