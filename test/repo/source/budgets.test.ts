@@ -11,24 +11,24 @@ import { ROOT } from './tree.js'
 const RELEASED_LINES = 164_948
 
 /** What stored messages and consistent exports have added beyond that. As much must be deleted before the release. */
-const EXCESS_LINES = 2_652
+const EXCESS_LINES = 2_242
 
 const BUDGETS: Readonly<Record<string, number>> = {
-  'src/base': 2_020,
-  'src/membership': 15_450,
+  'src/base': 1_970,
+  'src/membership': 15_350,
   'src/wire': 5_080,
-  'src/transport': 12_590,
-  'src/discovery': 2_130,
-  'src/messaging': 21_740,
-  'src/cluster': 8_130,
-  'src/services': 37_570,
-  'src/operate': 8_240,
-  'src/node': 4_420,
+  'src/transport': 12_580,
+  'src/discovery': 2_120,
+  'src/messaging': 21_720,
+  'src/cluster': 7_990,
+  'src/services': 37_580,
+  'src/operate': 8_210,
+  'src/node': 4_350,
   'src/integrations': 3_150,
-  'src/cli': 4_150,
-  'src/lab': 29_880,
+  'src/cli': 4_110,
+  'src/lab': 29_840,
   'src/main.ts': 20,
-  native: 13_030,
+  native: 13_120,
 }
 
 const CODE = /\.(ts|mjs|js|cc|h|fbs)$/
