@@ -13,7 +13,7 @@ import type { StoredEntity } from '../../../cluster/entity-operator.js'
 import { textOf } from '../../../messaging/failures.js'
 import * as json from '../../../wire/json.js'
 import { inSlices, turnEnds } from '../../snapshots/changes/slices.js'
-import { type Entry, entryBytes, readTable } from '../../snapshots/format/entity-table.js'
+import { type Entry, readTable, writeTable } from '../../snapshots/format/entity-table.js'
 import { DELIVERY_LIMITS } from '../delivery/limits.js'
 import { isHandledIn, receiptsIn } from '../exactly-once/entries.js'
 import { ONCE_LIMITS } from '../exactly-once/limits.js'
@@ -62,6 +62,7 @@ export interface Source {
 }
 
 type Entries = ReadonlyMap<string, Entry>
+type Reading = 'read' | 'readReceipts'
 
 export async function* exportCut(
   ports: OperatorPorts,
@@ -123,7 +124,8 @@ class ExportedCut {
   /** The results of step 1, by unit. */
   readonly prepared = new Map<string, ShardReply | undefined>()
   readonly #sources: ReadonlyMap<string, Source>
-  readonly #readAhead = new Map<string, Entries>()
+  /** Speed: tables stay encoded until their turn. Decoding all at once would delay the calls of this node. */
+  readonly #readAhead = new Map<string, Uint8Array>()
   readonly #receipts = new Map<string, Entries>()
   readonly #owners = new Set<Uid>()
   #number = 0
@@ -151,9 +153,9 @@ class ExportedCut {
     let bytes = 0
     const readAhead = async (source: Source) => {
       if (bytes >= LIMITS.readAheadBytes) return
-      const entries = await this.entriesOf(source)
-      for (const entry of entries.values()) bytes += LIMITS.entryOverheadBytes + entryBytes(entry)
-      this.#readAhead.set(source.unit, entries)
+      const table = await this.#fetch(source, 'read')
+      bytes += table.length
+      this.#readAhead.set(source.unit, table)
       this.keep()
     }
     await inGroups(sources, readAhead, LIMITS.scansMax)
@@ -167,7 +169,7 @@ class ExportedCut {
   }
 
   async entriesOf(source: Source): Promise<Entries> {
-    const entries = this.#readAhead.get(source.unit) ?? (await this.#read(source, 'read'))
+    const entries = await this.#read(source, 'read')
     this.#readAhead.delete(source.unit)
     return entries
   }
@@ -191,18 +193,21 @@ class ExportedCut {
       throw new Error(`${unit} has started meanwhile`)
   }
 
-  async #read({ unit, read }: Source, action: 'read' | 'readReceipts'): Promise<Entries> {
+  #fetch({ unit, read }: Source, action: Reading): Promise<Uint8Array> {
     const prepared = this.prepared.get(unit)
-    const entries =
-      prepared?.owner === undefined
-        ? byId(await read(prepared))
-        : await inSlices(readTable(await this.#ask(action, unit, prepared)), this.ports.units.runtime.clock)
+    if (prepared?.owner !== undefined) return this.#ask(action, unit, prepared)
+    return read(prepared).then((entries) => inSlices(writeTable(entries), this.ports.units.runtime.clock))
+  }
+
+  async #read(source: Source, action: Reading): Promise<Entries> {
+    const table = this.#readAhead.get(source.unit) ?? (await this.#fetch(source, action))
+    const entries = await inSlices(readTable(table), this.ports.units.runtime.clock)
     // A copy, so that the receipts do not keep the whole table in memory.
     const receipts = [...receiptsIn(entries.values())].map((one) => ({
       ...one,
       state: new Uint8Array(one.state!),
     }))
-    this.#receipts.set(unit, byId(receipts))
+    this.#receipts.set(source.unit, new Map(receipts.map((one) => [one.id, one])))
     return entries
   }
 
@@ -215,10 +220,6 @@ class ExportedCut {
       throw new Error(`${unit} has moved, failed to save, or dropped its checkpoint`)
     return parcels.unpack(answer)
   }
-}
-
-function byId(entries: Iterable<Entry>): Entries {
-  return new Map(Array.from(entries, (entry) => [entry.id, entry]))
 }
 
 async function inGroups<T>(

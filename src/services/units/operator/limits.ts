@@ -30,11 +30,11 @@ export const OPERATOR_LIMITS = {
   /** A larger command is fetched in chunks. With the rest of its batch, this one fits the sender's buffer for a unit. */
   commandBytesMax: 14 * 1024 * 1024,
   chunkBytes: 1024 * 1024,
-  /** What an export reads before its first line, and what it counts for an entry beyond its bytes. */
+  /** What an export reads before its first line. */
   readAheadBytes: 256 * 1024 * 1024,
+  /** What it converts to lines in one turn of the event loop, and what it adds for each line. A save needs many turns. */
+  sliceBytes: 16 * 1024,
   entryOverheadBytes: 256,
-  /** What an export converts to lines in one turn of the event loop. */
-  sliceBytes: 128 * 1024,
   /** The units that an export asks at once to prepare or confirm a cut. */
   unitsAskedMax: 64,
   /** The pause between two attempts to reach the owner of a singleton or job. */
