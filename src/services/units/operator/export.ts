@@ -200,6 +200,7 @@ class ExportedCut {
   }
 
   async #read(source: Source, action: Reading): Promise<Entries> {
+    this.keep()
     const table = this.#readAhead.get(source.unit) ?? (await this.#fetch(source, action))
     const entries = await inSlices(readTable(table), this.ports.units.runtime.clock)
     // A copy, so that the receipts do not keep the whole table in memory.
