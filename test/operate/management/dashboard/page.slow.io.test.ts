@@ -109,6 +109,29 @@ describe.skipIf(!hasChromium)('the dashboard, in Chromium (skipped where there i
     await says('#headline', 'All 3 members up')
   })
 
+  it.each(['members', 'links'])('selects a row of the %s that are updated during the click', async (tab) => {
+    await open()
+    await page.click(`#tab-${tab}`)
+    const name = page.locator(`#tab-${tab}-panel button`, { hasText: 'second' })
+    await name.hover()
+    await page.mouse.down()
+    // The page has shown one poll by the time that a later one is answered.
+    for (let polls = 0; polls < 2; polls++) await page.waitForResponse(/cluster\/explain/, SOON)
+    await page.mouse.up()
+    expect(await page.locator(`#tab-${tab}-panel .selected button`).allTextContents()).toEqual(['second'])
+    expect(await name.and(page.locator(':focus')).count()).toBe(1)
+  })
+
+  it('scrolls to the selected member when the table is first shown', async () => {
+    await open({ viewport: { width: 1300, height: 400 } })
+    await page.focus('#ring')
+    await page.keyboard.press('End')
+    await page.keyboard.press('Enter')
+    await page.click('#tab-members')
+    await page.waitForSelector('tr.selected[aria-rowindex="4"]', SOON)
+    expect(await page.evaluate('document.querySelector("#tab-members-panel .scroll").scrollTop')).not.toBe(0)
+  })
+
   it('lists events, which can be paused and filtered', async () => {
     await open()
     const lines = () => page.locator('.events li').allTextContents()
@@ -131,6 +154,8 @@ describe.skipIf(!hasChromium)('the dashboard, in Chromium (skipped where there i
   it('lists units and locks with their names as text, and filters them', async () => {
     await using run = await testCluster(1, { nodeId: 'first' })
     await run.advanceUntil(run.nodes[0].lock(HOSTILE))
+    const carts = run.nodes[0].sharded('carts', { shards: 1, state: {}, handle: () => {} })
+    await run.advanceUntil(carts.entity('anna').request(Uint8Array.of(1)))
     const own = await serve(0, {}, run.nodes[0])
     onTestFinished(() => own.close())
     page = await newPage(browser)
@@ -138,7 +163,7 @@ describe.skipIf(!hasChromium)('the dashboard, in Chromium (skipped where there i
     await page.goto(own.url)
     await page.click('#tab-units')
     await says('.ownership', `${HOSTILE}held by first`)
-    await says('.ownership', 'running on first')
+    await says('.ownership', 'cartsrunning on firstshard 0')
     await page.fill('#tab-units-panel input', 'none')
     await says('.ownership', 'No units or locks found')
   })

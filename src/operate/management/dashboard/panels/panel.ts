@@ -43,7 +43,7 @@ export function showOnce(box: HTMLElement, key: string, make: () => readonly (No
 }
 
 /** A kept element keeps its listeners, so an attribute must identify what they act on. */
-function update(shown: Node, wanted: Node): void {
+export function update(shown: Node, wanted: Node): void {
   const children = [...wanted.childNodes]
   while (shown.childNodes.length > children.length) shown.lastChild!.remove()
   for (const [at, child] of children.entries()) {

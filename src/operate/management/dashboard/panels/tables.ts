@@ -7,7 +7,7 @@ import { element } from '../../../page/element.js'
 import { digits, MISSING } from '../../../page/format.js'
 import { signIcon } from '../ring/sign-icon.js'
 import { ranksOf } from '../view/notes.js'
-import type { PageState, Show } from './panel.js'
+import { type PageState, type Show, update } from './panel.js'
 
 export interface Shown {
   readonly element: HTMLElement
@@ -123,9 +123,6 @@ class VirtualTable<T extends Pick<Member, 'uid'>> {
   readonly #table = element('table')
   readonly #body = element('tbody')
   readonly #headings: readonly HTMLElement[]
-  /** Spacers that stand in for the rows that are not rendered. */
-  readonly #above = element('tr', { 'aria-hidden': 'true' })
-  readonly #below = element('tr', { 'aria-hidden': 'true' })
   #ordered: T[] = []
   #sorted: { readonly column: TableColumn<T>; readonly sign: 1 | -1 } | undefined
   #version = ''
@@ -153,11 +150,11 @@ class VirtualTable<T extends Pick<Member, 'uid'>> {
     this.#version = version
     this.#ordered = [...rows]
     this.#sort()
-    this.#reveal()
     this.#draw()
+    this.#reveal()
   }
 
-  /** Scrolls a newly selected row into view. */
+  /** Scrolls a newly selected row into view. The table must have been drawn, or it has no height to scroll. */
   #reveal(): void {
     const at = this.#ordered.findIndex(({ uid }) => uid === this.#focus.selected)
     const id = this.#ordered[at]?.uid
@@ -189,14 +186,11 @@ class VirtualTable<T extends Pick<Member, 'uid'>> {
     const count = this.#ordered.length
     const first = Math.max(0, Math.min(count, Math.floor(scrollTop / ROW_HEIGHT)) - OVERSCAN_ROWS)
     const last = Math.min(count, first + Math.ceil(clientHeight / ROW_HEIGHT) + 2 * OVERSCAN_ROWS)
-    this.#above.style.height = `${first * ROW_HEIGHT}px`
-    this.#below.style.height = `${(count - last) * ROW_HEIGHT}px`
     this.#table.setAttribute('aria-rowcount', String(count + 1))
     const lines = this.#ordered.slice(first, last).map((row, i) => this.#line(row, first + i + 2))
     const focused = document.activeElement?.closest('tr')?.dataset['id']
-    this.#body.replaceChildren(this.#above, ...lines, this.#below)
-    if (focused === undefined) return
-    const again = lines.find((line) => line.dataset['id'] === focused)
+    update(this.#body, element('tbody', {}, spacer(first), ...lines, spacer(count - last)))
+    const again = [...this.#body.rows].find((line) => line.dataset['id'] === focused)
     again?.querySelector('button')?.focus({ preventScroll: true })
   }
 
@@ -208,6 +202,13 @@ class VirtualTable<T extends Pick<Member, 'uid'>> {
     line.addEventListener('click', () => this.#focus.select(row.uid))
     return line
   }
+}
+
+/** Stands in for rows that are not rendered. It has no button to focus. */
+function spacer(rows: number): HTMLElement {
+  const line = element('tr', { 'aria-hidden': 'true' })
+  line.style.height = `${rows * ROW_HEIGHT}px`
+  return line
 }
 
 function kindOf<T>({ isNumber }: TableColumn<T>): string | undefined {

@@ -24,8 +24,8 @@ function contents(ownership: Ownership): HTMLElement[] {
 }
 
 function unitRow({ name, kind, state, owner, shards, why }: UnitOwnership): HTMLElement {
-  const status = owner === undefined ? state : `${state} on ${owner}`
-  return row(name, status, shards === undefined ? kind : `shards ${shardRanges(shards)}`, why)
+  const details = shards === undefined ? kind : `shard${shards.length > 1 ? 's' : ''} ${shardRanges(shards)}`
+  return row(name, owner === undefined ? state : `${state} on ${owner}`, details, why)
 }
 
 function lockRow(lock: LockOwnership): HTMLElement {
