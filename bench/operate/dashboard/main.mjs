@@ -19,10 +19,10 @@ const SERVER = new URL('serve.mjs', import.meta.url)
 /** Size limit of a screenshot in the documentation. */
 const PICTURE_BYTES_MAX = 120_000
 const VIEW = { width: 1440, height: 900 }
-/** For each cluster size: the theme, and the elements to click before the screenshot. */
+/** For each cluster size: the theme, the elements to click before the screenshot, and a height if the ring needs more. */
 const PICTURES = {
   5: { colorScheme: 'light', press: [] },
-  50: { colorScheme: 'dark', press: ['#legend >> text=unreachable'] },
+  50: { colorScheme: 'dark', press: ['#legend >> text=unreachable'], height: 1150 },
   1000: { colorScheme: 'light', press: ['#tab-downing'] },
 }
 
@@ -59,7 +59,8 @@ async function withScene(size, use) {
   const server = await startRemote(SERVER, size)
   try {
     const { url } = await server.ready
-    const page = await browser.newPage({ viewport: VIEW, colorScheme: PICTURES[size].colorScheme })
+    const { colorScheme, height = VIEW.height } = PICTURES[size]
+    const page = await browser.newPage({ viewport: { ...VIEW, height }, colorScheme })
     await page.goto(url)
     await page.locator('#headline', { hasText: 'up' }).waitFor()
     await server.call('trouble')
