@@ -144,7 +144,7 @@ describe.each(KINDS)('%s', (transport) => {
     const { port } = await startProxy(right.address, wrong.address)
     const router = (await start({ tls })).router(named('pricing.test', { host: '127.0.0.1', port }))
     await waitFor(() => wrong.counters()['accepts']! >= 3 && router.members().length > 0)
-    expect(router.members()).toMatchObject([{ address: right.address }])
+    expect(router.members()).toMatchObject([{ uid: right.uid }])
   })
 
   it('uses a published port if the advertised address leads to another process', async () => {

@@ -160,7 +160,8 @@ async function serveStore() {
     values.set(key, { value, revision: `${++writes}` })
     return `${writes}`
   }
-  const server = createServer(async (request, response) => {
+  // Closing an idle connection would race with a client that reuses it.
+  const server = createServer({ keepAliveTimeout: 0 }, async (request, response) => {
     // A process may be killed in the middle of a request.
     const command = await json(request).catch(() => undefined)
     response.end(JSON.stringify({ result: command && run(command as Parameters<typeof run>[0]) }))
