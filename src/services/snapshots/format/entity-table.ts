@@ -68,11 +68,8 @@ export function* readTable(table: Uint8Array): Sliced<Map<string, Entry>> {
   return entries
 }
 
-export function* writeTable(
-  entries: Iterable<Entry>,
-  sliceEntries: number = SNAPSHOT_LIMITS.sliceEntries,
-): Sliced<Uint8Array> {
-  const { sliceBytes } = SNAPSHOT_LIMITS
+export function* writeTable(entries: Iterable<Entry>): Sliced<Uint8Array> {
+  const { sliceEntries, sliceBytes } = SNAPSHOT_LIMITS
   const [running, passivated]: [Entry[], Entry[]] = [[], []]
   let length = 0
   yield* visitAll(entries, sliceEntries, (entry) => {

@@ -6,7 +6,6 @@ import { inCleanContext } from '../../../base/platform/async-context.js'
 import type { ShellClock } from '../../../base/time/clock.js'
 import { inSlices } from '../../snapshots/changes/slices.js'
 import { writeTable } from '../../snapshots/format/entity-table.js'
-import { UNIT_LIMITS } from '../limits.js'
 import type { FrozenEntries } from '../sharding/entity-states.js'
 import { receiptsIn } from './entries.js'
 import { ONCE_LIMITS } from './limits.js'
@@ -81,9 +80,7 @@ export class Cuts {
     const checkpoint = checkpoints?.get(unit)
     if (checkpoint === undefined) return undefined
     const entries = checkpoint.frozen.entries()
-    // An export reads many tables in a row, so it takes short slices, which leave time for calls.
-    const table = writeTable(onlyReceipts ? receiptsIn(entries) : entries, UNIT_LIMITS.sliceEntities)
-    const bytes = await inSlices(table, this.clock)
+    const bytes = await inSlices(writeTable(onlyReceipts ? receiptsIn(entries) : entries), this.clock)
     if (!onlyReceipts && --checkpoint.readers === 0 && checkpoints!.delete(unit)) checkpoint.frozen.release()
     return bytes
   }
